@@ -1,10 +1,16 @@
 /** The messages that find the rows of a declared list by item. libs/store/src/node/owners has the design. */
 import type { RingMember } from './store-messages.js';
 
-/** DECLARE_INDEX responds with null once the cluster has agreed to index the list. @internal */
+/** DECLARE_INDEX responds once the cluster has agreed to index the list. @internal */
 export interface IndexRequest {
   readonly table: string;
   readonly list: string;
+}
+
+/** @internal */
+export interface IndexReply {
+  /** An epoch that has the index. */
+  readonly epoch: number;
 }
 
 /** @internal */

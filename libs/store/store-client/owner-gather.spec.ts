@@ -126,7 +126,7 @@ it('estimates the number of owners from the first thousand, and counts fewer exa
 
 describe('the first index', () => {
   const formatAt = ({ cluster }: Wishes, node: string): number =>
-    (JSON.parse(Buffer.from(cluster.disk(node).file('identity.json')).toString()) as { format: number }).format;
+    Number(/"format":(\d+)/.exec(Buffer.from(cluster.disk(node).file('identity.json').bytes).toString())![1]);
 
   it('activates data format 10 once every node is up, and a query says what it waits for', () => {
     const wishes = new Wishes().add(['ann'], 'dune');

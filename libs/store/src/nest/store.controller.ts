@@ -6,6 +6,7 @@ import {
   type CountRequest,
   type GetReply,
   type GetRequest,
+  type IndexReply,
   type IndexRequest,
   type JournalPartReply,
   type JournalRequest,
@@ -59,7 +60,7 @@ export class StoreController {
   }
 
   @MessagePattern(PATTERNS.declareIndex)
-  declareIndex(@Payload() request: IndexRequest, @Ctx() { call, peer }: WireContext): Observable<null> {
+  declareIndex(@Payload() request: IndexRequest, @Ctx() { call, peer }: WireContext): Observable<IndexReply> {
     return this.messages.declareIndex(request, call, peer);
   }
 

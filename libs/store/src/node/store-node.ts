@@ -16,6 +16,7 @@ import type {
   GetReply,
   GetRequest,
   HeldRow,
+  IndexReply,
   IndexRequest,
   JournalPartReply,
   JournalRequest,
@@ -246,7 +247,7 @@ export class StoreNode {
   scan = (request: ScanRequest): Observable<ScanReply> => invalid(request, checkScan) ?? this.#parts.listings.scan(request);
 
   /** Makes the cluster index a list. Fails with INDEX_NOT_READY if the members cannot agree on that yet. @internal */
-  declareIndex = (request: IndexRequest, by: string): Observable<null> =>
+  declareIndex = (request: IndexRequest, by: string): Observable<IndexReply> =>
     invalid(request, checkIndex) ??
     // A new epoch would interrupt a restore.
     this.#rejection({ table: request.table, row: '' }, false) ??

@@ -17,6 +17,7 @@ import {
   type CountRequest,
   type GetReply,
   type GetRequest,
+  type IndexReply,
   type IndexRequest,
   type JournalPartReply,
   type JournalRequest,
@@ -117,7 +118,7 @@ export class NodeMessages {
     return this.#admit(JOURNAL_CALL, call, context, peer, () => this.node.journal(request, application));
   }
 
-  declareIndex(request: IndexRequest, context: CallContext, peer: Peer): Observable<null> {
+  declareIndex(request: IndexRequest, context: CallContext, peer: Peer): Observable<IndexReply> {
     checkIndex(request);
     const call = { table: request.table, row: `any:${request.list}`, limit: 0 };
     return this.#admit(INDEX_CALL, call, context, peer, () => this.node.declareIndex(request, peer.name));

@@ -1,6 +1,6 @@
 /** Adds an index to the membership, or removes it. Each node follows when it adopts the epoch (indexed-lists.ts). */
 import { Observable } from 'rxjs';
-import { type IndexRequest, TriptychError } from '@app/contracts';
+import { type IndexReply, type IndexRequest, TriptychError } from '@app/contracts';
 import { indexesIn, INDEXES_FEATURE, indexFeature } from '../../core/membership/features.js';
 import { type ChangeVerdict, type Membership, rejected, withEntry } from '../../core/membership/membership.js';
 import { indexName } from '../../core/row/owner-entries.js';
@@ -12,15 +12,15 @@ import { indexNotReady } from './list-owners.js';
 const INDEXES_MAX = 200;
 const AGREEMENT_TIMEOUT_MS = 5_000;
 
-/** Emits null once a majority has stored the epoch. Unsubscribing does not withdraw the proposal. */
-export function declareIndex(members: ClusterMembers, request: IndexRequest, by: string, atMs: number): Observable<null> {
+/** Emits once a majority has stored the epoch. Unsubscribing does not withdraw the proposal. */
+export function declareIndex(members: ClusterMembers, request: IndexRequest, by: string, atMs: number): Observable<IndexReply> {
   return new Observable((subscriber) => {
     const index = indexName(request);
     const others = indexesIn(members.membership?.features).filter((name) => name !== index);
     if (others.length >= INDEXES_MAX) throw new TriptychError('ACCESS_DENIED', `the cluster already has ${INDEXES_MAX} indexes`);
     activateFeatures(members, [INDEXES_FEATURE, indexFeature(index)], { by, atMs, timeoutMs: AGREEMENT_TIMEOUT_MS }, (answer) => {
       if (!answer.ok) return subscriber.error(indexNotReady(request.list, answer.reason));
-      subscriber.next(null);
+      subscriber.next({ epoch: answer.membership.epoch });
       subscriber.complete();
     });
   });

@@ -111,7 +111,7 @@ export class IndexedLists implements RowIndexer {
     this.onWildcard(key);
   }
 
-  /** Gives a row a wildcard, because its entries may be wrong (F59). */
+  /** Gives a row a wildcard, because its entries may be wrong (F60). */
   doubt(key: RowKey, batch: Mutation[] = []): void {
     this.addEntries(batch, key, NO_GAINS, true);
     if (batch.length > 0) this.engine.write(batch, () => {});
