@@ -82,6 +82,8 @@ export interface StoreNodeState extends CommonState {
       readonly agreedAgoMs: Readonly<Record<string, number | null>>;
     };
     readonly summary: { readonly isTreeReady: boolean; readonly areCountsReady: boolean };
+    /** Each index as `TABLE/LIST`. 0.4.0 reports none. */
+    readonly indexes?: readonly { readonly index: string; readonly phase: 'building' | 'paused' | 'ready' | 'dropping' }[];
     readonly slotSync: {
       readonly waitingSlots: number;
       readonly syncedSlots: number;

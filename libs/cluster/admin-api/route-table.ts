@@ -49,6 +49,7 @@ export const ADMIN_API = {
   changeMembers: endpoint('POST', 'members')<{ epoch: number }, store.MembersRequest>(),
   cancelChange: endpoint('DELETE', 'members/change')<{ epoch: number }>(),
   finishUpgrade: endpoint('POST', 'upgrade/finish')<{ epoch: number }>(),
+  dropIndex: endpoint('DELETE', 'indexes/:list')<{ epoch: number }>(),
   row: endpoint('GET', 'rows/:table/:row')<HeldRow>(),
   acceptRow: endpoint('POST', 'rows/:table/:row/accept')<HeldRow>(),
   dismissPossibleLoss: endpoint('DELETE', 'possible-loss')<{ dismissed: object | null }>(),

@@ -31,6 +31,7 @@ export {
   secretFilesIn,
 } from './directory-layout.js';
 export { changeMembers } from './membership/change-members.js';
+export { dropIndex } from './membership/drop-index.js';
 export { finishUpgrade } from './membership/finish-upgrade.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';

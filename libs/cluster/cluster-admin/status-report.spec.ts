@@ -59,6 +59,20 @@ it('status names the command that finishes an upgrade, until the latest data for
   expect(linesWith(['data format 9'])).not.toContain('upgrade');
 });
 
+it('status shows where an index is being built, or has paused', () => {
+  const phases = { a1: 'building', b1: 'paused', c1: 'building', d1: 'ready' };
+  const stores = new Map(
+    Object.entries(phases).map(([node, phase]) => [
+      node,
+      { store: { membership: {}, indexes: [{ index: 'user-sets/wishes', phase }] } },
+    ]),
+  );
+  expect(detailLines({ record: { processes: [] }, stores, gateways: new Map() } as unknown as Survey, null)).toEqual([
+    'the index of wishes is being built on a1, c1',
+    'the index of wishes has paused its build for lack of disk space on b1',
+  ]);
+});
+
 function openAmong(reports: Record<string, object>): string[] {
   const processes = Object.keys(reports).map((name) => ({ name, role: 'gateway' }));
   const gateways = new Map(Object.entries(reports));

@@ -76,7 +76,7 @@ export const openByMistake = (survey: Survey): string[] =>
 export const problemLines = (problems: readonly ReportedProblem[]): string[] =>
   problems.map(({ process, kind, detail }) => `${process} ${kind === 'not-ready' ? 'is not ready' : 'has a problem'}: ${detail}`);
 
-/** Describes the membership, inactive features, and gateways whose settings are out of date. */
+/** Describes the membership, inactive features, unfinished indexes, and gateways whose settings are out of date. */
 export function detailLines({ record, stores, gateways }: Survey, members: MembersState | null): string[] {
   const running = record.processes.filter(({ role, state }) => role === 'gateway' && state === 'running');
   const features = featuresOf([...stores.values()]);
@@ -88,8 +88,26 @@ export function detailLines({ record, stores, gateways }: Survey, members: Membe
     ...(isUnfinished
       ? [`conditional writes are not atomic yet. Once you no longer need a rollback, run: ${commandTo('upgrade', '--finish')}`]
       : []),
+    ...indexLines(stores),
     ...lagLines(running.map((gateway) => versionOf(gateway, gateways.get(gateway.name) ?? null))),
   ];
+}
+
+const INDEX_PHASES = {
+  building: 'is being built',
+  paused: 'has paused its build for lack of disk space',
+  dropping: 'is being deleted',
+} as const;
+
+function indexLines(stores: Survey['stores']): string[] {
+  const unfinished = [...stores].flatMap(([node, { store }]) =>
+    (store?.indexes ?? []).flatMap(({ index, phase }) =>
+      phase === 'ready' ? [] : { node, text: `the index of ${index.split('/')[1]} ${INDEX_PHASES[phase]}` },
+    ),
+  );
+  return [...Map.groupBy(unfinished, ({ text }) => text)].map(
+    ([text, all]) => `${text} on ${all.map(({ node }) => node).join(', ')}`,
+  );
 }
 
 function memberLines(state: MembersState): string[] {

@@ -1,12 +1,14 @@
 import { hostname } from 'node:os';
 import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
+import { dropIndex } from '@app/cluster-admin';
 import type { Connection } from '@app/migration-control';
 import { BUILT_IN_LISTS, fullNameOf, knownLists, partsOfRow, listsNamed, markDropped, type NamedList } from '@app/privacy';
 import { CommandError, counted } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { pacedCommand, runJob } from '../list-job.js';
+import { connect, withClusterOptions } from '../options.js';
 import { callContext, listNamed } from './list-options.js';
 import { forEachRow, patiently } from './live-rows.js';
 import { tighten } from './tighten.js';
@@ -55,12 +57,22 @@ export function lists(context: Context): Command {
         return true;
       });
     });
+  const unindex = withClusterOptions(new Command('drop-index'))
+    .description('delete the index of a list that is no longer declared with `indexed: true`; its items stay')
+    .argument('<list>', 'the name under which the list is stored')
+    .addOption(yesOption())
+    .action(async (name, options) => {
+      await confirm(context, options, `drops the index of ${name}. Queries for its owners fail until it is built again`);
+      await dropIndex(await connect(options, context), name);
+      context.output.print(`Dropped the index of ${name}. An application that still declares it will build it again.`);
+    });
   return new Command('lists')
-    .summary("print a list's owners, tighten its limits, retire a follower, or drop it")
+    .summary("print a list's owners, tighten its limits, retire a follower, or drop it or its index")
     .description('Works on one list of a running cluster, across all of its users or groups.')
     .addCommand(owners)
     .addCommand(tighten(context))
     .addCommand(unfollow(context))
+    .addCommand(unindex)
     .addCommand(drop);
 }
 

@@ -34,6 +34,7 @@ export function adminState(
       '`purge.purgedBeforeMs` (its files hold nothing that was deleted before this Unix time), and `peers.NAME.state` ' +
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
       '`summary.isTreeReady` (anti-entropy works), `summary.areCountsReady` (item counts work), ' +
+      '`indexes` with the `phase` of each (`building`, `paused`, `ready` or `dropping`), ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
     handle: (): Current<StoreNodeState> => {
       const { peers, ...store } = node.stats();

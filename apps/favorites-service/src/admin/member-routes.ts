@@ -91,6 +91,12 @@ export function memberRoutes(node: StoreNode, region: string, resize?: ResizeBlo
       handle: (_, __, caller) =>
         epochOf((settle) => node.members.finishUpgrade(authorOf(caller, 'operator'), AGREEMENT_TIMEOUT_MS, settle)),
     }),
+    adminRoute(ADMIN_API.dropIndex, {
+      description:
+        'Drops the index of a list on every store node. Returns `{"epoch": 6}`, or fails with `MEMBERSHIP_REFUSED` and the reason.',
+      handle: (_, { list }, caller) =>
+        epochOf((settle) => node.dropIndex(list, authorOf(caller, 'operator'), AGREEMENT_TIMEOUT_MS, settle)),
+    }),
   ];
 }
 
