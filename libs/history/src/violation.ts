@@ -33,6 +33,9 @@ export type Rule =
   | 'field-outlived-item'
   // Lists accessed only at LINEARIZABLE
   | 'not-linearizable'
+  // Indexes of owners
+  | 'owner-missed'
+  | 'index-differs'
   // The consistency that responses claim
   | 'false-claim'
   // After recovery

@@ -6,7 +6,8 @@ import type { Rule } from '@app/history';
 
 /**
  * Rules that plain seeds do not check against a history, or rarely reach. abandoned-seeds.ts covers `late-write`,
- * position-seeds.ts covers `position-ignored`, and field-seeds.ts and retry-seeds.ts cover the rules for updates and retries.
+ * position-seeds.ts covers `position-ignored`, and field-seeds.ts, retry-seeds.ts and owner-seeds.ts cover the rules for updates,
+ * retries and indexes.
  */
 type NotInHistory =
   | 'late-write'
@@ -17,6 +18,8 @@ type NotInHistory =
   | 'older-update-won'
   | 'field-outlived-item'
   | 'erased-came-back'
+  | 'owner-missed'
+  | 'index-differs'
   | 'false-claim'
   | 'context-grew'
   | 'no-progress'

@@ -17,6 +17,7 @@ import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
 import { LIMIT_MUTANTS } from './limit-mutants.js';
 import { LINK_MUTANTS } from './link-mutants.js';
 import type { Mutant } from './mutant.js';
+import { OWNER_MUTANTS } from './owner-mutants.js';
 import { PEER_MUTANTS } from './peer-mutants.js';
 import { PULL_MUTANTS } from './pull-mutants.js';
 import { REPAIR_MUTANTS } from './repair-mutants.js';
@@ -73,4 +74,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...WALK_MUTANTS,
   ...CONTAINMENT_MUTANTS,
   ...CONDITION_MUTANTS,
+  ...OWNER_MUTANTS,
 ];

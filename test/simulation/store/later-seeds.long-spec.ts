@@ -34,6 +34,7 @@ it.each([
   { from: 20_330_021, count: 1, flags: ['--followers'] },
   { from: 1, count: 20, flags: ['--conditions'] },
   { from: 1, count: 4, flags: ['--conditions', '--abandoned'] },
+  { from: 1, count: 10, flags: ['--owners'] },
   { from: 1, count: 10, flags: ['--aged'] },
   { from: 1, count: 2, flags: ['--aged', '--regions'] },
   { from: 1_001, count: 60, flags: [] },

@@ -13,6 +13,7 @@
  *     --limits     adds devices whose lists keep their newest items, or expire them
  *     --followers  adds a follower, whose mirror must end equal to the store
  *     --conditions adds devices that contend with conditional writes, whose histories must be linearizable
+ *     --owners     adds an indexed list, whose index must match its rows, and list every owner
  *     --aged       starts from lists with hundreds of actors, which session tokens must abridge
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
@@ -35,13 +36,14 @@ import {
   FOLLOWERS,
   LIMITS,
   MANY_ADDS,
+  OWNERS,
   POSITIONS,
   REGIONS,
   RETRIES,
 } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--conditions] [--aged] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--fields] [--retries] [--limits] [--followers] [--conditions] [--owners] [--aged] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -56,6 +58,7 @@ interface Options {
   readonly withLimits: boolean;
   readonly withFollowers: boolean;
   readonly withConditions: boolean;
+  readonly withOwners: boolean;
   readonly withAbandoned: boolean;
   readonly withPositions: boolean;
   readonly withFields: boolean;
@@ -82,6 +85,7 @@ function parseOptions(): Options {
         limits: { type: 'boolean', default: false },
         followers: { type: 'boolean', default: false },
         conditions: { type: 'boolean', default: false },
+        owners: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
         positions: { type: 'boolean', default: false },
         fields: { type: 'boolean', default: false },
@@ -109,6 +113,8 @@ function parseOptions(): Options {
       throw new Error('--followers cannot be combined with --limits, --backups, --erasures, --abandoned, --fields or --retries');
     if (values.conditions && (values.backups || values.erasures || values.retries || values.limits || values.regions))
       throw new Error('--conditions cannot be combined with --backups, --erasures, --retries, --limits or --regions');
+    if (values.owners && (values.backups || values.erasures || values.retries || values.limits || values.regions))
+      throw new Error('--owners cannot be combined with --backups, --erasures, --retries, --limits or --regions');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
     if (values.positions && (values.backups || values.erasures))
@@ -126,6 +132,7 @@ function parseOptions(): Options {
       withLimits: values.limits,
       withFollowers: values.followers,
       withConditions: values.conditions,
+      withOwners: values.owners,
       withAbandoned: values.abandoned,
       withPositions: values.positions,
       withFields: values.fields,
@@ -152,6 +159,7 @@ async function main({
   withLimits,
   withFollowers,
   withConditions,
+  withOwners,
   withAbandoned,
   withPositions,
   withFields,
@@ -167,6 +175,7 @@ async function main({
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
     ...(withConditions && CONDITIONS),
+    ...(withOwners && OWNERS),
     ...(withLimits && LIMITS),
     ...(withFollowers && FOLLOWERS),
     ...(withAbandoned && ABANDONED),
@@ -183,6 +192,7 @@ async function main({
     (withLimits ? ' --limits' : '') +
     (withFollowers ? ' --followers' : '') +
     (withConditions ? ' --conditions' : '') +
+    (withOwners ? ' --owners' : '') +
     (withAbandoned ? ' --abandoned' : '') +
     (withPositions ? ' --positions' : '') +
     (withFields ? ' --fields' : '') +

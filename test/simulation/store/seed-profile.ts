@@ -57,6 +57,8 @@ export interface SeedProfile {
   readonly hasFollowers?: boolean;
   /** The cluster has the latest data format, and additional devices contend with conditional writes (contenders.ts). */
   readonly hasConditions?: boolean;
+  /** Additional users write an indexed list, and readers page through its owners (wishers.ts). */
+  readonly hasIndex?: boolean;
   /**
    * Only one zone is faulty at a time (zone-faults.ts), and each of these additional users has a device without tokens
    * (plain-device.ts).

@@ -27,6 +27,7 @@ import { RunRecord, SHORTEST_RUN } from './run-record.js';
 import { profileOf, restoredProfile, type SeedProfile } from './seed-profile.js';
 import { clusterOptions, profileCounts, tablesIn } from './simulated-cluster.js';
 import { withRestored, type SimulationResult } from './simulation-result.js';
+import { Wishers } from './wishers.js';
 
 /** Minimum length of the additional run on a restored cluster. */
 const RESTORED = { operations: 60, faults: 2, virtualMs: 10_000 };
@@ -51,6 +52,7 @@ export type SimulationOptions = Partial<
     | 'hasLimits'
     | 'hasFollowers'
     | 'hasConditions'
+    | 'hasIndex'
     | 'olderRelease'
     | 'plainUsers'
     | 'placingUsers'
@@ -115,6 +117,9 @@ export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFo
 
 /** Additional devices contend for a few items with conditional writes. */
 export const CONDITIONS: SimulationOptions = { ...LIMITS, hasLimits: false, hasConditions: true, deviceCount: 1 };
+
+/** An additional list is indexed. */
+export const OWNERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasIndex: true, deviceCount: 1 };
 
 /** The lists begin with hundreds of actors. An abridged token does not always notice a restore, so there is none. */
 export const AGED: SimulationOptions = { earlierStarts: AGED_STARTS, hasBackups: false, olderRelease: 'none' };
@@ -186,6 +191,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
   #limited: LimitedLists | null = null;
   #mirrors: Mirrors | null = null;
   #contenders: Contenders | null = null;
+  #wishers: Wishers | null = null;
 
   /** @param restored null for a new cluster */
   constructor(
@@ -226,6 +232,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       if (this.profile.hasLimits) this.#limited = new LimitedLists([this]);
       if (this.profile.hasFollowers) this.#mirrors = new Mirrors([this]);
       if (this.profile.hasConditions) this.#contenders = new Contenders(this);
+      if (this.profile.hasIndex) this.#wishers = new Wishers(this);
       this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
       record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);
@@ -283,6 +290,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     this.#limited?.finish();
     this.#mirrors?.finish();
     this.#contenders?.finish();
+    this.#wishers?.finish();
     this.checks.checkAll();
   }
 
