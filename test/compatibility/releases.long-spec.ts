@@ -8,8 +8,11 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { StoreNodeState } from '@app/admin-api';
+import { type CallContext, serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
-import { SeededRandom } from '@app/time';
+import { connectListStore } from '@app/store-client';
+import { SeededRandom, systemClock } from '@app/time';
+import { lastValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
@@ -227,7 +230,7 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))("the former rele
   });
 
   it(
-    'finish the upgrade only once every node has it, and the former release then rejects the data',
+    'finish the upgrade and index a list only once every node has it, and the former release then rejects the data',
     { timeout: 600_000 },
     async () => {
       const finishUpgrade = (): Promise<unknown> =>
@@ -238,7 +241,22 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))("the former rele
         });
       const create = async (zone: string, film: string): Promise<number> =>
         (await at(zone).put(`/v1/users/eve/ratings/${film}`).set('If-None-Match', '*').send({ stars: 4 })).status;
+      const seeds = ZONES.map((zone) => processesOf(zone).find(({ role }) => role === 'store')!);
+      const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'shop', zone: zoneId('zone-a') });
+      onTestFinished(() => connection.close());
+      const index = connection.store.ownerIndex!;
+      const wishes = { table: 'user-sets', list: 'wishes', item: 'dune', limit: 10 };
+      const context = (): CallContext => serviceContext('shop', systemClock.monotonicMs() + 10_000, 'read');
+      const declare = (): Promise<unknown> => lastValueFrom(index.declare(wishes, context()));
+      const query = (): Promise<unknown> => lastValueFrom(index.candidates(wishes, context()));
+      await eventually(async () => connection.ready(), START_TIMEOUT_MS, 'the client knows the ring');
+      const expectNoIndex = async (): Promise<void> => {
+        for (const call of [declare, query])
+          await expect(call()).rejects.toMatchObject({ code: 'INDEX_NOT_READY', message: expect.stringContaining('upgraded') });
+      };
+      await expectNoIndex();
       await replaceAll(today, ['a']);
+      await expectNoIndex();
       expect([await create('a', 'heat-1995'), await create('b', 'heat-1995'), await create('a', 'heat-1995')]).toEqual([
         200, 412, 412,
       ]);
@@ -248,6 +266,8 @@ describe.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))("the former rele
       await eventually(async () => (await create('b', 'dune-1984')) === 200, START_TIMEOUT_MS, 'the new epoch serves');
       const statuses = await Promise.all(ZONES.map((zone) => create(zone, 'alien-1979')));
       expect(statuses.toSorted((a, b) => a - b)).toEqual([200, 412, 412]);
+      await declare();
+      await expect.poll(query, { timeout: START_TIMEOUT_MS }).toEqual({ rows: [] });
       await expect(replaceAll(former, ['a'])).rejects.toThrow('a1');
     },
   );

@@ -58,13 +58,16 @@ const ROWS: Readonly<Record<string, readonly string[]>> = {
   'Read the settings, the catalog, the names of lists and sources, and the open erasures': COMMON,
   'Follow a list of --read or --write': ['user-maps ann:prices', 'user-sets smith@wishes'],
   'Follow any other list': ['user-sets ann:wishes-2', 'user-sets ann:favorites'],
+  'Find the owners in a list of --read or --write': ['user-maps ann:prices', 'user-sets smith@wishes'],
+  'Index a list of --write': ['user-sets ann:wishes'],
+  'Index any other list, or find its owners': ['user-sets ann:wishes-2'],
   "Keep the progress of one's own followers": ['catalog followers.prices.shop'],
   'Check whether one user was erased': ['catalog erasures.1'],
   'List the erased users': ['catalog erasures.1'],
   'Read any other row': [...OTHER_LISTS, ...INTERNAL],
   'Write any other row, such as the settings': [...READABLE, ...OTHER_LISTS, ...COMMON, ...INTERNAL, 'catalog erasures.1'],
 };
-/** With a table and a row, this is a well-formed request of each kind that has no effect. */
+/** With a table and a row, this is a well-formed request of each kind that changes no row. */
 const FIELDS = { limit: 1, item: 'user-sets.wishes', operation: { kind: 'remove' }, delta: Uint8Array.of(0) };
 
 const hosts = new LoopbackHosts();
@@ -153,7 +156,10 @@ describe('the threat model', { timeout: 300_000 }, () => {
         // A count covers a whole table, and declared lists share theirs.
         const expected = call === 'count' && table!.startsWith('user-') ? { ...cells, Application: 'no' } : cells;
         const journal = call === 'journal' && { suffix: row!.replace(/^\w+/, ''), follower: 'mirror', parts: [] };
-        const found = await cellsOf((caller) => maySend(caller, `store.${call}`, { table, row, ...FIELDS, ...journal }));
+        const index = ['owners', 'declare-index'].includes(call) && { list: row!.replace(/^\w+./, ''), epoch: 0 };
+        const found = await cellsOf((caller) =>
+          maySend(caller, `store.${call}`, { table, row, ...FIELDS, ...journal, ...index }),
+        );
         expect(found, `${call} ${table} ${row}`).toEqual(expected);
       }
   });
