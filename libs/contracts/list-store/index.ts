@@ -27,6 +27,7 @@ export type {
 } from './list-store.js';
 export { LIST_STORE_METHODS } from './list-store.js';
 export type { CandidatePage, CandidatesRequest, IndexedItem, IndexedList, OwnerIndex } from './owner-index.js';
+export { foreignOwnersCursor, isRowOfList, wrapOwnerIndex } from './owner-index.js';
 export type { ScannedRow, TableScan, TableScanReply, TableScanRequest } from './table-scan.js';
 export { openRetryToken, RETRY_TOKEN_MAX_LENGTH, sealRetryToken } from './retry-token.js';
 export { seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';

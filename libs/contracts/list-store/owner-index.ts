@@ -5,7 +5,7 @@
  * Source: Cassandra's storage-attached indexes (CEP-7).
  */
 import type { Observable } from 'rxjs';
-import type { CallContext } from '@app/contracts';
+import { type CallContext, declaredListOf, sharedListOf, TriptychError } from '@app/contracts';
 import type { ItemCount } from './list-store.js';
 
 /** The rows `USER:LIST` or `GROUP@LIST` of a table of declared lists. */
@@ -46,3 +46,20 @@ export interface OwnerIndex {
   /** Estimates the number of rows that hold the item. Fails with INDEX_NOT_READY or STORE_QUORUM_UNAVAILABLE. */
   estimate(request: IndexedItem, context: CallContext): Observable<ItemCount>;
 }
+
+/** Returns an index whose calls all pass through `around`, which supplies the index that makes them. */
+export const wrapOwnerIndex = (around: <T>(call: (index: OwnerIndex) => Observable<T>) => Observable<T>): OwnerIndex => ({
+  declare: (list, context) => around((index) => index.declare(list, context)),
+  candidates: (request, context) => around((index) => index.candidates(request, context)),
+  estimate: (request, context) => around((index) => index.estimate(request, context)),
+});
+
+export function isRowOfList({ table, list }: IndexedList, row: string): boolean {
+  return (declaredListOf({ table, row }) ?? sharedListOf({ table, row }))?.list === list;
+}
+
+export const foreignOwnersCursor = (): TriptychError =>
+  new TriptychError(
+    'CURSOR_INVALID',
+    'the cursor was issued by another engine, before a migration; start again without a cursor',
+  );

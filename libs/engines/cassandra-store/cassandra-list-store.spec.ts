@@ -244,6 +244,7 @@ describe('a fallback', () => {
       readItems: guard((...w) => partitions.readItems(...w)),
       readRow: guard((...w) => partitions.readRow(...w)),
       readPlaces: guard((...w) => partitions.readPlaces(...w)),
+      readHolders: guard((...w) => partitions.readHolders(...w)),
       write: guard((...w) => partitions.write(...w)),
       count: guard((...w) => partitions.count(...w)),
     };

@@ -23,6 +23,7 @@ import type {
   ListReply,
   ListStore,
   ListStoreRequest,
+  OwnerIndex,
   Retention,
   RowEvent,
   RowReply,
@@ -46,6 +47,7 @@ import { itemsByName } from './items-by-name.js';
 import { LateWrites } from './late-writes.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
+import { cassandraOwnerIndex } from './owner-index.js';
 import { requireDistinct, requireValidPage } from './page.js';
 import { readCovering } from './read-covering.js';
 import { readPage } from './read-page.js';
@@ -76,6 +78,7 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #watches: RowWatches;
   readonly #lateWrites: LateWrites;
 
+  readonly ownerIndex: OwnerIndex;
   readonly retention: Retention = {
     clocks: (context) =>
       this.#options.clocks?.(this.#leftMs(context)) ?? [
@@ -96,6 +99,7 @@ export class CassandraListStore implements ListStore, TableScan {
     this.#conditional = new ConditionalWrites(this.#steps, options.decrees);
     this.#watches = new RowWatches(partitions, clock, watchPolicy);
     this.#lateWrites = new LateWrites(partitions, clock);
+    this.ownerIndex = cassandraOwnerIndex(partitions, clock);
   }
 
   /** The number of writes that ended with an unknown outcome. */

@@ -236,6 +236,7 @@ function whenConnected(partitions: () => Partitions | null, failure: () => Tript
     readRow: orFail('readRow'),
     readPlaces: orFail('readPlaces'),
     readTable: orFail('readTable'),
+    readHolders: orFail('readHolders'),
     write: orFail('write'),
     count: orFail('count'),
   };

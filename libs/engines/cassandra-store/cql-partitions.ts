@@ -21,6 +21,8 @@ import type {
   PartitionCall,
   Partitions,
   Change,
+  HolderRange,
+  Holders,
   ItemColumns,
   Mutation,
   Place,
@@ -32,9 +34,9 @@ import type {
   TokenRange,
 } from './partitions.js';
 import type { CqlOptions, CqlRows, CqlStatement } from './cql-session.js';
-import { translateError } from './driver-errors.js';
+import { indexError, translateError } from './driver-errors.js';
 import { entriesOf, FALLBACK_POSITION, positionOf, storedItem } from './item-columns.js';
-import { HEAD, tableIn } from './schema.js';
+import { HEAD, indexStatement, tableIn } from './schema.js';
 
 type Row = CqlRows['rows'][number];
 
@@ -143,6 +145,18 @@ export class CqlPartitions implements Partitions {
       catchError((error: TriptychError) =>
         error.code === 'STORE_TABLE_UNKNOWN' && this.absentTables.includes(table) ? of([]) : throwError(() => error),
       ),
+    );
+  }
+
+  readHolders({ table, item, from: token, limit }: HolderRange, call: PartitionCall): Observable<Holders> {
+    const columns = PLACE[this.withFields.has(table) ? 1 : 0];
+    const query = `SELECT list, TOKEN(list) AS place, ${columns} FROM ${tableIn(this.keyspace, table)} WHERE item = ? AND TOKEN(list) >= ?`;
+    return this.#read({ query, parameters: [item, token] }, call, limit).pipe(
+      map(({ rows, hasMore }) => ({
+        holders: rows.map(({ list, place }) => ({ row: String(list), token: BigInt(place as bigint) })),
+        hasMore,
+      })),
+      catchError((error: TriptychError) => throwError(() => indexError(error, indexStatement(this.keyspace, table)))),
     );
   }
 

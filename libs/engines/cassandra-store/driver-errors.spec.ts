@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { translateError } from './driver-errors.js';
+import { indexError, translateError } from './driver-errors.js';
 
 const noHost = (...why: (string | object)[]) => ({
   name: 'NoHostAvailableError',
@@ -46,4 +46,18 @@ describe('a failure of the driver', () => {
       details: { required: 2, acknowledged: 1 },
     });
   });
+});
+
+it.each([
+  [
+    'is missing',
+    { code: 0x2200, message: 'Cannot execute this query ... use ALLOW FILTERING' },
+    /^INDEX_NOT_READY .*run: CREATE INDEX$/,
+  ],
+  ['has been dropped', noHost({ code: 0x2500 }, DOWN), /^INDEX_NOT_READY .*run: CREATE INDEX$/],
+  ['is being built', { code: 0x1300 }, /^INDEX_NOT_READY .*still being built/],
+  ['has no reachable node', noHost(DOWN), /^STORE_QUORUM_UNAVAILABLE/],
+])('a query says that its index %s', (_, cause, expected) => {
+  const { code, message } = indexError(translateError(cause, 'read'), 'CREATE INDEX');
+  expect(`${code} ${message}`).toMatch(expected);
 });

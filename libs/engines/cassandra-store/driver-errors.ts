@@ -10,6 +10,7 @@ const READ_TIMEOUT = 0x1200;
 const READ_FAILURE = 0x1300;
 const WRITE_FAILURE = 0x1500;
 const INVALID = 0x2200;
+const UNPREPARED = 0x2500;
 /** The protocol has no code for a missing table or column. Cassandra 4 and later use the first wording. */
 const NO_TABLE = /^table \S+ does not exist|^unconfigured table|^Undefined column name fields/;
 
@@ -86,4 +87,22 @@ export function translateError(cause: unknown, kind: 'read' | 'write'): Triptych
   // Two kinds of error remain. A rejected statement (syntax, schema, permissions) changes nothing. After a lost connection, the
   // outcome is unknown.
   return fail('STORE_FAILED');
+}
+
+/**
+ * Recognizes the errors of a query whose index is missing or incomplete.
+ * @param error from `translateError`
+ * @param statement creates the index
+ */
+export function indexError(error: TriptychError, statement: string): TriptychError {
+  const { code, message = '', innerErrors = {} } = (error.cause ?? {}) as DriverError;
+  const notReady = (text: string): TriptychError =>
+    new TriptychError('INDEX_NOT_READY', `Cassandra: ${text}`, {}, { cause: error.cause });
+  // Once the index is dropped, the driver cannot prepare the query again, but reports only that it is unprepared.
+  const tried = Object.values(innerErrors).filter((inner) => typeof inner !== 'string');
+  const isDropped = tried.length > 0 && tried.every((inner) => inner.code === UNPREPARED);
+  if (isDropped || (code === INVALID && message.includes('ALLOW FILTERING')))
+    return notReady(`the table has no index. An operator must run: ${statement}`);
+  if (code !== READ_FAILURE) return error;
+  return notReady("the index is still being built, or the replicas cannot read it. If this lasts, see Cassandra's log");
 }

@@ -128,6 +128,20 @@ export interface TableRow {
   readonly isEmpty?: true;
 }
 
+export interface HolderRange extends CountRequest {
+  /** The lowest token to read. */
+  readonly from: bigint;
+  readonly limit: number;
+}
+
+export type Holder = Pick<TableRow, 'row' | 'token'>;
+
+export interface Holders {
+  /** Ordered by token, and then by name. */
+  readonly holders: readonly Holder[];
+  readonly hasMore: boolean;
+}
+
 /**
  * Every method returns a cold Observable that ends with one value or one TriptychError. Unsubscribing discards the response, but
  * Cassandra still completes the request.
@@ -144,6 +158,8 @@ export interface Partitions {
   write(key: RowKey, mutation: Mutation, call: PartitionCall): Observable<Coordinated>;
   /** Reads up to `limit` rows of a table in token order, from `after` (exclusive) to `to` (inclusive). */
   readTable(range: TokenRange, call: PartitionCall): Observable<readonly TableRow[]>;
+  /** Reads up to `limit` rows that may contain an item. Fails with INDEX_NOT_READY unless the table has a complete index. */
+  readHolders(range: HolderRange, call: PartitionCall): Observable<Holders>;
   /** Counts the rows of a table that contain an item. */
   count(request: CountRequest, call: PartitionCall): Observable<number>;
 }

@@ -31,6 +31,9 @@ export interface SchemaPlace {
 /** Returns the qualified Cassandra name of a table. */
 export const tableIn = (keyspace: string, table: string): string => `${keyspace}.${table.replaceAll('-', '_')}`;
 
+export const indexStatement = (keyspace: string, table: string): string =>
+  `CREATE INDEX IF NOT EXISTS ${table.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, table)} (item) USING 'sai'`;
+
 /** Returns idempotent statements that create the schema. */
 export function schemaStatements(
   { keyspace, datacenter, replicationFactor }: SchemaPlace,
@@ -46,12 +49,7 @@ export function schemaStatements(
     ...tables
       .filter(({ updatable }) => updatable === true)
       .map(({ name }) => `ALTER TABLE ${tableIn(keyspace, name)} ADD IF NOT EXISTS ${FIELDS.column} ${FIELDS.type}`),
-    ...tables
-      .filter(({ counted }) => counted === true)
-      .map(
-        ({ name }) =>
-          `CREATE INDEX IF NOT EXISTS ${name.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, name)} (item) USING 'sai'`,
-      ),
+    ...tables.filter(({ counted }) => counted === true).map(({ name }) => indexStatement(keyspace, name)),
     `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, DECREES_TABLE)} (name text PRIMARY KEY, history text, mutation text, stamp text)`,
   ];
 }

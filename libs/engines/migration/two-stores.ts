@@ -13,21 +13,23 @@ import {
   TriptychError,
   type WatchRequest,
 } from '@app/contracts';
-import type {
-  AddAllReply,
-  ClearReply,
-  LimitedClearRequest,
-  GetReply,
-  ItemCount,
-  ListReply,
-  ListStore,
-  ListStoreRequest,
-  Retention,
-  RowEvent,
-  WriteAllReply,
-  WriteAllRequest,
-  WriteReply,
-  WriteRequest,
+import {
+  type AddAllReply,
+  type ClearReply,
+  type LimitedClearRequest,
+  type GetReply,
+  type ItemCount,
+  type ListReply,
+  type ListStore,
+  type ListStoreRequest,
+  type OwnerIndex,
+  type Retention,
+  type RowEvent,
+  type WriteAllReply,
+  type WriteAllRequest,
+  type WriteReply,
+  type WriteRequest,
+  wrapOwnerIndex,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
 import {
@@ -93,6 +95,9 @@ export class TwoStores implements ListStore {
           : evictInOne(sides[serving], request, context);
       }),
   };
+
+  /** After a cutover, the other engine rejects the cursors of earlier pages. */
+  readonly ownerIndex: OwnerIndex = wrapOwnerIndex((call) => defer(() => call(this.#serving.store.ownerIndex!)));
 
   /** Switches stores at a cutover, which is itself a reason to read again. */
   readonly hints = (rows: readonly RowKey[]): Observable<boolean> =>

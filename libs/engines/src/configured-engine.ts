@@ -1,9 +1,9 @@
 /** Creates the engine that a gateway's configuration selects, or the pair of engines during a migration. */
-import { detachMethods } from '@app/caller-context';
+import { detached, detachMethods } from '@app/caller-context';
 import type { ZonedCache } from '@app/cache';
 import { ListCache } from '@app/cassandra-store';
 import type { Address, GatewayConfiguration } from '@app/environment';
-import { LIST_STORE_METHODS, type ListStore } from '@app/list-store';
+import { LIST_STORE_METHODS, type ListStore, wrapOwnerIndex } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
 import { guardedStore, type GuardOptions } from '@app/privacy';
 import type { LiveSettings } from '@app/settings';
@@ -53,7 +53,9 @@ export function configuredEngine(
     cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor, listCache });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
   const storeOf = (stores: Parameters<typeof guardedStore>[0]): ListStore =>
-    detachMethods(guardedStore(stores, systemClock, { sharesErasureReads }), LIST_STORE_METHODS);
+    Object.assign(detachMethods(guardedStore(stores, systemClock, { sharesErasureReads }), LIST_STORE_METHODS), {
+      ownerIndex: wrapOwnerIndex((call) => detached(call(stores.store.ownerIndex!))),
+    });
   if (migration === null) {
     const obstacle = (): ReturnType<ListEngine['obstacle']> => old.obstacle() ?? migrationObstacle(settings, old.engine, 'read');
     return { ...old, obstacle, store: outsideMigration(storeOf(old), settings, old.engine), migration: null, sides: { old } };

@@ -2,10 +2,17 @@
  * Keeps a process that knows only one engine from losing writes in a migration. Its writes would miss the other store, so they fail
  * from the start of dual writes. After the cutover, its reads fail too.
  */
-import { type Observable, throwError } from 'rxjs';
+import { defer, type Observable, throwError } from 'rxjs';
 import { type CallContext, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import type { Engine } from '@app/environment';
-import { type ClearRequest, type ListStore, UncertainBatch, UncertainWrite, type WriteRequest } from '@app/list-store';
+import {
+  type ClearRequest,
+  type ListStore,
+  UncertainBatch,
+  UncertainWrite,
+  wrapOwnerIndex,
+  type WriteRequest,
+} from '@app/list-store';
 import { isCopied } from '@app/migration';
 import { type LiveSettings, SETTINGS_ROW } from '@app/settings';
 
@@ -44,7 +51,16 @@ export function outsideMigration(store: ListStore, settings: Pick<LiveSettings, 
   };
   const reads = (['list', 'get', 'watch', 'count'] as const).map((method) => [method, guarded(method, 'read')]);
   const writes = (['write', 'writeAll', 'addAll', 'clear'] as const).map((method) => [method, guarded(method, 'write')]);
-  return Object.assign(store, Object.fromEntries([...reads, ...writes]));
+  const { ownerIndex: index } = store;
+  const ownerIndex =
+    index &&
+    wrapOwnerIndex((call) =>
+      defer(() => {
+        const obstacle = migrationObstacle(settings, engine, 'read');
+        return obstacle === null ? call(index) : throwError(() => obstacle);
+      }),
+    );
+  return Object.assign(store, Object.fromEntries([...reads, ...writes]), { ownerIndex });
 }
 
 /** The outcome of a retry's first attempt remains unknown. */

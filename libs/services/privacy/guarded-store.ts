@@ -112,6 +112,7 @@ export function guardedStore(
 
   const guarded: ListStore = {
     retention: store.retention,
+    ownerIndex: store.ownerIndex,
     hints: store.hints,
     write: (request, context) =>
       request.pending === undefined && request.writtenAtMs === undefined && !request.ageMs && !registry.lacks(request)

@@ -30,7 +30,12 @@ export function useCassandra(shared: Partitions, fakes: FakeServices<Clock>, bui
     (request: never, context: CallContext) => delay$.pipe(concatMap((): Observable<unknown> => store[name](request, context))),
   ]);
   const loseNextReply = (applied: boolean): void => void partitions.lost.push(applied);
-  Object.assign(fakes.store, Object.fromEntries(methods), { retention: store.retention, hints: undefined, loseNextReply });
+  Object.assign(fakes.store, Object.fromEntries(methods), {
+    retention: store.retention,
+    ownerIndex: store.ownerIndex,
+    hints: undefined,
+    loseNextReply,
+  });
   // The test kit overrides the connection just before it compiles the module.
   const compile = builder.compile.bind(builder);
   builder.compile = () => {

@@ -16,6 +16,7 @@ import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
 import { ListStoreDriver, type ListStoreHarness } from './list-store-driver.js';
 import { hintsContract } from './hints-contract.js';
+import { ownerIndexContract } from './owner-index-contract.js';
 import { retentionContract } from './retention-contract.js';
 import { setContract } from './set-contract.js';
 import { updateContract } from './update-contract.js';
@@ -443,6 +444,7 @@ export function listStoreContract(
     // An eviction is a batch.
     retentionContract(batchClause);
     declaredListsContract(clause);
+    ownerIndexContract(clause);
     updateContract(clause);
     upsertContract(clause);
     conditionContract((title, test, promise) =>

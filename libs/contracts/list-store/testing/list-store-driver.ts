@@ -118,6 +118,14 @@ export class ListStoreDriver {
     return this.#harness.clock;
   }
 
+  get ownerIndex(): ListStore['ownerIndex'] {
+    return this.#harness.store.ownerIndex;
+  }
+
+  serviceContext(): CallContext {
+    return { ...this.#context(), priority: 'background', principal: { kind: 'service', name: 'contract' } };
+  }
+
   /** Returns an add operation with a unique value. */
   add(): { readonly kind: 'add'; readonly value: Uint8Array } {
     return { kind: 'add', value: encoder.encode(`value-${++this.#lastValue}`) };

@@ -17,7 +17,7 @@ import {
   zoneId,
 } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { defer, Observable, of, throwError } from 'rxjs';
+import { defer, map, Observable, of, throwError } from 'rxjs';
 import type {
   Achieved,
   AddAllReply,
@@ -39,9 +39,11 @@ import type {
 } from '../list-store.js';
 import { batchItems, pendingBatch, resumedState, UncertainBatch } from '../batch.js';
 import { conditionalLevels, conditionalWriteLost, conditionFailed } from '../conditions.js';
+import type { OwnerIndex } from '../owner-index.js';
 import type { TableScan, TableScanReply, TableScanRequest } from '../table-scan.js';
 import { retryAfterRemoval, sameOperation, UncertainWrite } from '../uncertain-write.js';
 import { countingSessionMemory } from './counting-session-memory.js';
+import { memoryOwnerIndex } from './memory-owner-index.js';
 import { errorOf, MemoryRows, type PreparedBatch } from './memory-rows.js';
 
 export class MemoryListStore implements ListStore, TableScan {
@@ -56,6 +58,8 @@ export class MemoryListStore implements ListStore, TableScan {
         return { achieved: achieved(level), seen: this.#rows.seenAfter(request) };
       }),
   };
+  /** @internal */
+  readonly ownerIndex: OwnerIndex;
   /** @internal Hints are emitted synchronously by the write. */
   readonly hints = (rows: readonly RowKey[]): Observable<boolean> =>
     new Observable<boolean>((subscriber) => {
@@ -77,6 +81,11 @@ export class MemoryListStore implements ListStore, TableScan {
     options: { readonly maxItems?: number } = {},
   ) {
     this.#rows = new MemoryRows({ maxItems: options.maxItems ?? 10_000, wallMs: () => clock.wallMs() });
+    this.ownerIndex = memoryOwnerIndex(this.#rows, (context, act) =>
+      this.#answer({}, context, (level) => ({ value: act(), achieved: achieved(level), seen: new Uint8Array() })).pipe(
+        map(({ value }) => value),
+      ),
+    );
   }
 
   /** Queues one error per upcoming call. The call fails without effect, unless it has a fallback level that avoids the error. */
@@ -196,7 +205,7 @@ export class MemoryListStore implements ListStore, TableScan {
     return defer(() => {
       const failure = this.#failures.shift();
       if (failure !== undefined) return throwError(() => failure);
-      return of({ count: this.#rows.count(request), coverage: 1, missing: [] });
+      return of({ count: this.#rows.holders(request).length, coverage: 1, missing: [] });
     });
   }
 

@@ -410,9 +410,12 @@ export class MemoryRows {
     return encodeSeen({ count: steps.length, pending: decodeSeen(request.seen).pending.filter(({ id }) => !known.has(id)) });
   }
 
-  count({ table, item }: CountRequest): number {
-    const rows = [...this.#rows].filter(([key]) => (JSON.parse(key) as string[])[0] === table);
-    return rows.filter(([, { items }]) => items.has(item)).length;
+  holders({ table, item }: CountRequest): string[] {
+    return [...this.#rows].flatMap(([key, { items }]) => {
+      if (!items.has(item)) return [];
+      const [of, row] = JSON.parse(key) as [string, string];
+      return of === table ? row : [];
+    });
   }
 
   /** Returns every row of the table that was ever written, with its version. */

@@ -12,6 +12,7 @@ export class LosingPartitions implements Partitions {
   readRow: Partitions['readRow'] = (...call) => this.partitions.readRow(...call);
   readPlaces: Partitions['readPlaces'] = (...call) => this.partitions.readPlaces(...call);
   readonly readTable: Partitions['readTable'] = (...call) => this.partitions.readTable(...call);
+  readonly readHolders: Partitions['readHolders'] = (...call) => this.partitions.readHolders(...call);
   readonly count: Partitions['count'] = (...call) => this.partitions.count(...call);
 
   write(key: RowKey, mutation: Mutation, call: PartitionCall): Observable<Coordinated> {

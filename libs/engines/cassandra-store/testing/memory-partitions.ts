@@ -4,6 +4,8 @@ import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
 import type {
   Coordinated,
+  HolderRange,
+  Holders,
   PartitionCall,
   Partitions,
   Mutation,
@@ -114,13 +116,24 @@ export class MemoryPartitions implements Partitions {
     });
   }
 
-  count({ table, item }: CountRequest, _call?: PartitionCall): Observable<number> {
+  readHolders({ from, limit, ...request }: HolderRange, _call?: PartitionCall): Observable<Holders> {
     return defer(() => {
-      const keys = [...this.#partitions.keys()]
-        .map((text) => JSON.parse(text) as [string, string])
-        .filter(([of]) => of === table);
-      return of(keys.filter(([, row]) => this.#items({ table, row }).some((stored) => stored.item === item)).length);
+      const all = this.#holders(request)
+        .sort()
+        .map((row) => ({ row, token: tokenOf(row) }));
+      const left = all.filter(({ token }) => token >= from).sort((a, b) => Number(a.token - b.token));
+      return of({ holders: left.slice(0, limit), hasMore: left.length > limit });
     });
+  }
+
+  count(request: CountRequest, _call?: PartitionCall): Observable<number> {
+    return defer(() => of(this.#holders(request).length));
+  }
+
+  #holders({ table, item }: CountRequest): string[] {
+    return [...this.#partitions.keys()]
+      .map((text) => JSON.parse(text) as [string, string])
+      .flatMap(([of, row]) => (of === table && this.#items({ table, row }).some((stored) => stored.item === item) ? row : []));
   }
 
   #head(key: RowKey): RowHead {

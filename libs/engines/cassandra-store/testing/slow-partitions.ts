@@ -16,6 +16,7 @@ export class SlowPartitions implements Partitions {
   readonly readRow: Partitions['readRow'] = (...call) => this.#later(this.partitions.readRow(...call));
   readonly readPlaces: Partitions['readPlaces'] = (...call) => this.#later(this.partitions.readPlaces(...call));
   readonly readTable: Partitions['readTable'] = (...call) => this.#later(this.partitions.readTable(...call));
+  readonly readHolders: Partitions['readHolders'] = (...call) => this.#later(this.partitions.readHolders(...call));
   readonly count: Partitions['count'] = (...call) => this.#later(this.partitions.count(...call));
   readonly write: Partitions['write'] = (...call) => this.#later(this.partitions.write(...call));
 

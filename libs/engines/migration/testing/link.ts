@@ -43,6 +43,7 @@ export class Link {
       get: call((request, context) => store.get(request, context)),
       count: call((request, context) => store.count(request, context)),
       scan: call((request, context) => store.scan(request, context)),
+      ownerIndex: store.ownerIndex,
       watch: (request, context) => {
         const lost$ = defer(() => this.#failsAt(this.clock.monotonicMs() + STREAM_MS));
         const events$ = concat(store.watch(request, context), NEVER).pipe(

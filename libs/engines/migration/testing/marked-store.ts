@@ -42,6 +42,7 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
     engine: mark === 'o' ? 'cassandra' : 'triptych',
     store: {
       ...Object.fromEntries(names.map((name) => [name, call(store, name)])),
+      ownerIndex: store.ownerIndex,
       retention: { ...store.retention, evict: call(store.retention, 'evict') },
     } as unknown as S,
     made,

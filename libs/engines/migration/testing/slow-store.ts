@@ -32,6 +32,7 @@ export function slowStore(store: ListStore & TableScan, clock: SimClock, random:
     get: slow((request, context) => store.get(request, context)),
     scan: slow((request, context) => store.scan(request, context)),
     retention: retention && { ...retention, evict: slow((request, context) => retention.evict(request, context)) },
+    ownerIndex: store.ownerIndex,
     count: (request, context) => store.count(request, context),
     watch: (request, context) => store.watch(request, context),
   };
