@@ -16,6 +16,7 @@ export {
   type HttpMapping,
   type HttpOptions,
   type Implementation,
+  type IndexedService,
   type ListDeclaration,
   type ListEntry,
   type ListEvent,

@@ -1,5 +1,6 @@
-export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
+export { defineList, indexedListOf, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
 export type {
+  IndexedService,
   ListClear,
   ListEntry,
   ListEvent,

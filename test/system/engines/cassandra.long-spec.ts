@@ -8,12 +8,14 @@ import {
   CqlPartitions,
   CqlDecreeLog,
   createSchema,
+  indexStatement,
   PrefixedPartitions,
 } from '@app/cassandra-store/testing';
 import { connectCassandraStore, type ListTable } from '@app/cassandra-store';
-import { type CallContext, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
+import { type CallContext, DECLARED_LIST_TABLES, STORED_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { objectIn, setOf, updateOf, upsertOf } from '@app/list-store/testing';
 import { eraseUser } from '@app/privacy';
+import { defineList, storedList } from '@app/services';
 import { systemClock, systemRandom } from '@app/time';
 import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -38,6 +40,8 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   let cassandra: RunningCassandra | undefined;
   let session: BlockingSession | undefined;
   let partitions: CqlPartitions;
+  const changeSchema = (query: string): unknown =>
+    session!.execute({ query, parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 60_000, changesSchema: true });
   beforeAll(async () => {
     cassandra = await runCassandra({ version: OLDEST_VERSION, settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
     const opened = (session = blockingSession({
@@ -50,6 +54,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 },
       STORED_TABLES,
     );
+    for (const table of Object.values(DECLARED_LIST_TABLES)) changeSchema(indexStatement(KEYSPACE, table));
     partitions = new CqlPartitions(
       {
         execute: (...words) => defer(() => of(opened.execute(...words))),
@@ -262,6 +267,47 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     } finally {
       connection.close();
     }
+  });
+
+  it('finds the owners of an item once an operator has run the statement that the error gives', async () => {
+    const place = { keyspace: 'owners', datacenter: DATACENTER, replicationFactor: 1 };
+    const tables = STORED_TABLES.filter(({ name }) => name === DECLARED_LIST_TABLES.set);
+    const { contactPoints } = cassandra!;
+    const connection = connectCassandraStore({
+      ...place,
+      contactPoints,
+      tables,
+      rack: 'zone-a',
+      open: openCqlSession,
+      createsSchema: true,
+    });
+    onTestFinished(() => connection.close());
+    await eventually(async () => connection.ready(), 60_000, 'the store is ready');
+    const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 20_000);
+    const listOf = (name: string) => storedList(defineList(name, { kind: 'set', indexed: true }), connection.store, systemClock);
+    const [wishes, read] = [listOf('wishes'), listOf('read')];
+    const users = Array.from({ length: 150 }, (_, at) => `user-${100 + at}`);
+    for (const list of [wishes, read])
+      await Promise.all(users.map((user) => lastValueFrom(list.add({ user, item: 'emma' }, context()))));
+    await lastValueFrom(wishes.remove({ user: users.pop()!, item: 'emma' }, context()));
+    await lastValueFrom(wishes.clear({ user: users.pop()! }, context()));
+    const owners = async (after?: string): Promise<string[]> => {
+      const page = await lastValueFrom(wishes.owners({ item: 'emma', limit: 40, after }, context()));
+      return [...page.owners, ...(page.next === null ? [] : await owners(page.next))].sort();
+    };
+    const statement = "CREATE INDEX IF NOT EXISTS user_sets_by_item ON owners.user_sets (item) USING 'sai'";
+    const missing = { code: 'INDEX_NOT_READY', message: expect.stringContaining(statement) };
+    await expect(owners()).rejects.toMatchObject(missing);
+
+    changeSchema(statement);
+    let found: string[] | null = null;
+    const untilBuilt = (error: { code: string }): null => (expect(error).toMatchObject({ code: 'INDEX_NOT_READY' }), null);
+    await eventually(async () => (found = await owners().catch(untilBuilt)) !== null, 60_000, 'the index is built');
+    expect(found).toEqual(users);
+    expect(await lastValueFrom(wishes.estimateOwners({ item: 'emma' }, context()))).toEqual({ count: users.length });
+
+    changeSchema('DROP INDEX owners.user_sets_by_item');
+    await expect(owners()).rejects.toMatchObject(missing);
   });
 
   it('a list with too many tombstones says so, and can be cleared or erased', async () => {

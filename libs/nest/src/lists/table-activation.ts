@@ -5,10 +5,11 @@
  *
  * It then checks that no list replaces another (list-identity.ts), records the limits of the lists, publishes their declarations for
  * commands such as `import`, and registers them for export and erasure. A list's first write would register it too, but would then
- * need a quorum of the system table, whatever its own consistency level.
+ * need a quorum of the system table, whatever its own consistency level. Indexes are declared in both stores, so that they are
+ * built before a cutover.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { concat, concatMap, defer, EMPTY, lastValueFrom, mergeMap, type Observable, retry, Subscription } from 'rxjs';
+import { concat, concatMap, defer, EMPTY, lastValueFrom, merge, mergeMap, type Observable, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, DECLARED_LIST_TABLES, serviceContext, type TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -18,11 +19,14 @@ import { describeList, type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
+import { declareIndex } from './declare-index.js';
 import { identityOf } from './list-identity.js';
 import { servedLimits } from './list-limits.js';
 
 const UNUSED_ROW = { table: DECLARED_LIST_TABLES.set, row: 'activation' };
 const TIMEOUT_MS = 2_000;
+/** The built-in engine can take two seconds to say why it cannot declare an index. */
+const INDEX_TIMEOUT_MS = 5_000;
 const RETRY_MS = 500;
 const CONFLICT_RETRY_MS = 2_000;
 const WARN_AFTER_FAILURES = 20;
@@ -74,10 +78,14 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       if (failures === WARN_AFTER_FAILURES) log.warn({ err }, warning);
       return pause(clock, RETRY_MS);
     };
+    const index = (list: ListDeclaration): Observable<unknown> =>
+      list.list.indexed
+        ? declareIndex(store.ownerIndex!, list, { clock, log, context: () => this.#context(INDEX_TIMEOUT_MS) })
+        : EMPTY;
     const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, this.#context())).pipe(
       retry({ delay }),
       concatMap(() => this.#lists),
-      mergeMap((list) => this.#whenConfirmed(list).pipe(concatMap(() => this.#publish(list)))),
+      mergeMap((list) => this.#whenConfirmed(list).pipe(concatMap(() => merge(this.#publish(list), index(list))))),
     );
     this.#reading.add(activated$.subscribe());
   }
@@ -127,7 +135,7 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       .pipe(mergeMap((_, count) => (count === 0 ? checked$.pipe(retry({ delay: unlessDenied })) : EMPTY)));
   }
 
-  #context(): CallContext {
-    return serviceContext('lists', this.clock.monotonicMs() + TIMEOUT_MS);
+  #context(timeoutMs = TIMEOUT_MS): CallContext {
+    return serviceContext('lists', this.clock.monotonicMs() + timeoutMs);
   }
 }

@@ -1,5 +1,5 @@
 /** Derives the contexts that a client passes on. */
-import { type CallContext, type Priority, serviceContext } from '@app/contracts';
+import { type CallContext, type Priority, serviceContext, TriptychError } from '@app/contracts';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import type { ClientEnvironment } from './client-environment.js';
 
@@ -20,6 +20,12 @@ export const AS_SERVICE: CallContext = Object.freeze(
 );
 
 export const isOfProcess = (context: CallContext): boolean => OF_PROCESS in context;
+
+/** @throws TriptychError ACCESS_DENIED unless the caller is a service or an administrator */
+export function requireServerCaller({ principal: { kind } }: CallContext): void {
+  if (kind === 'service' || kind === 'admin') return;
+  throw new TriptychError('ACCESS_DENIED', "only a service or an administrator may search all users' lists");
+}
 
 /** Returns the context that stands for `AS_SERVICE` in one call. */
 export function processContext({ name, clock, random }: ClientEnvironment, timeoutMs: number): CallContext {

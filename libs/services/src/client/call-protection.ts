@@ -39,9 +39,11 @@ export interface CallProtection {
 }
 
 export function protectionOf(
-  { kind, row, access, fallback }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback'>,
+  { kind, row, access, fallback, spansOwners }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback' | 'spansOwners'>,
   { caller, isLocal, isCached, needsEveryZone, followsDeadline }: CallFacts,
 ): CallProtection {
+  // A page of owners takes hundreds of reads. It must neither open the list's circuit nor fill its bulkhead.
+  if (spansOwners) return { guard: 'deadline', mayHedge: false, deadline: 'caller' };
   const isStored = row !== undefined || access !== undefined;
   // Without a fallback or a cache, protection could only turn a slow success into an error.
   if (caller === 'direct-route' && isStored && fallback === undefined && !isCached)

@@ -12,7 +12,7 @@ import type { ConsistencyOptions } from '../service.js';
 import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { CachedMethod } from './cached-method.js';
-import { indirect, isOfProcess, processContext, unscoped } from './call-contexts.js';
+import { indirect, isOfProcess, processContext, requireServerCaller, unscoped } from './call-contexts.js';
 import { type CallFacts, type CallProtection, protectionOf, waitsForEveryZone } from './call-protection.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import {
@@ -90,7 +90,7 @@ export class ClientMethod {
     const diverted = this.divert?.(given.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
     const { accessCheck } = this.service;
-    return accessCheck === undefined || isOfProcess(given)
+    return accessCheck === undefined || isOfProcess(given) || this.method.spansOwners
       ? this.#call(request, given)
       : this.#callChecked(accessCheck, request, given);
   }
@@ -118,6 +118,7 @@ export class ClientMethod {
       return this.#callDirectly(request, given, given.scope);
     return deferInContext(() => {
       if (method.kind === 'write') given.scope?.checkWrite?.();
+      if (method.spansOwners) requireServerCaller(given);
       const context = isOfProcess(given) ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
       const valid = method.request
         ? parsed(method.request, request, 'REQUEST_INVALID', `the request to ${this.#pattern}`)

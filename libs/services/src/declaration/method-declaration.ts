@@ -103,6 +103,8 @@ export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Re
   readonly followsDeadline?: true;
   /** @internal Marks a read whose reply may not fit in one message. The client of a remote service always calls its `substitute`. */
   readonly isPaged?: true;
+  /** @internal Marks a read of the lists of all owners, which a device's context may not make. It has only the caller's deadline. */
+  readonly spansOwners?: true;
   /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
   readonly itemsOf?: (request: any) => BatchItems;
 }

@@ -9,11 +9,13 @@ import {
   type RowKey,
   sharedRowName,
 } from '@app/contracts';
+import type { IndexedList } from '@app/list-store';
 import { limitsProblem } from '@app/retention';
+import { read } from '../declaration/method-declaration.js';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import { requireIndependentFields } from './list-fields.js';
 import { LIST_NAMES, listMethods } from './list-methods.js';
-import type { MapService, SetService, UpdatableMapService } from './list-service.js';
+import type { IndexedService, MapService, SetService, UpdatableMapService } from './list-service.js';
 import { requireValidUpgrade, type Upgrade } from './list-upgrade.js';
 import { wholeList } from './whole-list.js';
 
@@ -34,6 +36,8 @@ export interface ListOptions {
    * Default: false.
    */
   readonly updatable?: boolean;
+  /** Gives the list the methods `owners` and `estimateOwners`, which find the lists that have an item. Default: false. */
+  readonly indexed?: boolean | undefined;
   /** Keeps only this many items, those that were most recently added, set or updated: 1 to 5,000. Default: no limit. */
   readonly keepNewest?: number | undefined;
   /** Removes an item this long after it was last added, set or updated, in ms: at least 1,000. Default: never. */
@@ -43,6 +47,10 @@ export interface ListOptions {
 export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
   readonly list: ListOptions;
 }
+
+type IndexedIf<Indexed> = [Indexed] extends [true] ? IndexedService : unknown;
+
+const ACROSS_OWNERS = { ...read({}), spansOwners: true as const };
 
 /** The built-in services, and the other built-in routes under `/v1/users/:userId`. */
 const TAKEN = ['films', 'favorites', 'bookmarks', 'ratings', 'rows', 'continue-watching', 'home'];
@@ -59,35 +67,41 @@ const Lookup = z.looseObject({
  * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, if the schema is not from
  *   Zod 4 or its output is not JSON, or if a limit is out of range
  */
-export function defineList(
+export function defineList<Indexed extends boolean = false>(
   name: string,
-  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & { readonly kind: 'set' },
-): ListDeclaration<SetService<null, undefined>>;
-export function defineList<Value, Input>(
+  options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
+    readonly kind: 'set';
+    readonly indexed?: Indexed;
+  },
+): ListDeclaration<SetService<null, undefined> & IndexedIf<NoInfer<Indexed>>>;
+export function defineList<Value, Input, Indexed extends boolean = false>(
   name: string,
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'set';
     readonly value: z.ZodType<Value, Input>;
     readonly upgrade?: Upgrade<NoInfer<Input>>;
+    readonly indexed?: Indexed;
   },
-): ListDeclaration<SetService<Value, Input>>;
-export function defineList<Value, Input>(
+): ListDeclaration<SetService<Value, Input> & IndexedIf<NoInfer<Indexed>>>;
+export function defineList<Value, Input, Indexed extends boolean = false>(
   name: string,
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
     readonly upgrade?: Upgrade<NoInfer<Input>>;
+    readonly indexed?: Indexed;
     readonly updatable: true;
   },
-): ListDeclaration<UpdatableMapService<Value, Input>>;
-export function defineList<Value, Input>(
+): ListDeclaration<UpdatableMapService<Value, Input> & IndexedIf<NoInfer<Indexed>>>;
+export function defineList<Value, Input, Indexed extends boolean = false>(
   name: string,
   options: Pick<ListOptions, 'shared' | 'storedAs' | 'keepNewest' | 'expireAfterMs'> & {
     readonly kind: 'map';
     readonly value: z.ZodType<Value, Input>;
     readonly upgrade?: Upgrade<NoInfer<Input>>;
+    readonly indexed?: Indexed;
   },
-): ListDeclaration<MapService<Value, Input>>;
+): ListDeclaration<MapService<Value, Input> & IndexedIf<NoInfer<Indexed>>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
   const { kind, value, updatable = false } = list;
   const quoted = JSON.stringify(name);
@@ -115,6 +129,7 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     lookup: { ...lookup, request: Lookup },
     ...(kind === 'set' ? { add } : { set }),
     ...(updatable && { update }),
+    ...(list.indexed && { owners: ACROSS_OWNERS, estimateOwners: ACROSS_OWNERS }),
   };
   // The store client hedges, because it can choose another replica.
   return { ...defineService<unknown>(name, methods, { hedge: false }), list };
@@ -139,6 +154,11 @@ function requireJsonOutput(name: string, value: z.ZodType): void {
 export const listRow = ({ name, list }: Pick<ListDeclaration, 'name' | 'list'>, user: string): RowKey => ({
   table: DECLARED_LIST_TABLES[list.kind],
   row: list.shared === true ? sharedRowName(user, list.storedAs ?? name) : listRowPrefix(user) + (list.storedAs ?? name),
+});
+
+export const indexedListOf = ({ name, list }: ListDeclaration): IndexedList => ({
+  table: DECLARED_LIST_TABLES[list.kind],
+  list: list.storedAs ?? name,
 });
 
 /** Tests by shape, because an endpoint file has its own copy of this library. */

@@ -153,3 +153,21 @@ export interface UpdatableMapService<Value, Input = Value> extends MapService<Va
     EntryReply<Value>
   >;
 }
+
+/**
+ * The further methods of a list that is declared with `indexed: true`. They fail with ACCESS_DENIED unless the context is that of a
+ * service or an administrator, and with INDEX_NOT_READY until the index is complete.
+ */
+export interface IndexedService {
+  /**
+   * Returns the users or groups whose list has the item, in no particular order. `limit` is 1 to 500, and `after` is the `next` of the
+   * previous page. A page can be short or empty, so continue until `next` is null. Within a region, the pages include once every owner
+   * whose add was acknowledged before the first page and who still has the item, and none whose removal was acknowledged.
+   */
+  readonly owners: ServiceCall<
+    { readonly item: string; readonly limit: number; readonly after?: string | undefined },
+    { readonly owners: readonly string[]; readonly next: string | null }
+  >;
+  /** Estimates the number of owners from the index alone. It can lag, and can include items that are beyond the list's limits. */
+  readonly estimateOwners: ServiceCall<{ readonly item: string }, { readonly count: number }>;
+}

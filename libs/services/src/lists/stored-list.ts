@@ -1,14 +1,17 @@
 /** The format of a declared list, and the wait for its table. */
 import { catchError, concatMap, defer, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, ID_PATTERN, type Operation, TriptychError } from '@app/contracts';
+import { type CallContext, type Operation, TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
 import { fixedLimits, limitedStore, type LimitSource } from '@app/retention';
 import type { Clock } from '@app/time';
+import { checkId } from './check-id.js';
 import { isoOf } from './written-at.js';
 import { listCalls, type ListFormat, type RowStore } from './list-calls.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
 import { encodeUpdate } from './list-fields.js';
 import { type FieldsUpdate, LIST_NAMES } from './list-methods.js';
+import { listOwners } from './list-owners.js';
 import type { ListEntry } from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
 import { wholeList } from './whole-list.js';
@@ -48,9 +51,11 @@ export function storedList<S>(
     }),
   };
   const limited = limitedStore(store, limits, clock);
+  const owners =
+    declaration.list.indexed && listOwners(declaration, { index: (store as ListStore).ownerIndex, rows: limited, clock });
   const callsOver = (rows: RowStore) => {
     const stored = listCalls(format, rows);
-    return { ...stored, all: wholeList.bind(null, stored) };
+    return { ...stored, ...owners, all: wholeList.bind(null, stored) };
   };
   const calls = callsOver(limited);
   const methods = (Object.keys(declaration.methods) as (keyof typeof calls)[]).map((method) => [
@@ -59,7 +64,7 @@ export function storedList<S>(
       onceActive(
         defer((): Observable<unknown> => {
           const dating = isDated(method, request) && datingStore(limited, method, request, clock.wallMs());
-          return (dating ? callsOver(dating) : calls)[method](request, context);
+          return (dating ? callsOver(dating) : calls)[method]!(request, context);
         }),
         clock,
         context,
@@ -78,9 +83,4 @@ function onceActive<T>(call$: Observable<T>, clock: Clock, context: CallContext,
       return pause(clock, ACTIVATION.pauseMs).pipe(concatMap(() => onceActive(call$, clock, context, retries - 1)));
     }),
   );
-}
-
-function checkId(field: string, id: string): string {
-  if (typeof id === 'string' && ID_PATTERN.test(id)) return id;
-  throw new TriptychError('REQUEST_INVALID', `${field}: must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, and not "." or ".."`);
 }

@@ -4,7 +4,7 @@ import type { ServiceDeclaration } from '../declaration/service-declaration.js';
 import { isListDeclaration } from '../lists/list-declaration.js';
 
 /** Every other method of a list needs the right to write. */
-const READS = ['page', 'lookup', 'count', 'watch'];
+const READS = ['page', 'lookup', 'count', 'watch', 'owners', 'estimateOwners'];
 /** The messages of the two built-in services that are not lists. A team's service counts as one of them only if it handles the same messages. */
 const PUBLIC = ['films.lookup', 'films.page', 'films.topRated'];
 const DERIVED_FROM_FAVORITES = ['rows.rows', 'rows.films'];
