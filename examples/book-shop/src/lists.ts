@@ -11,7 +11,7 @@ import {
 import { map } from 'rxjs';
 import { z } from 'zod';
 
-export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
+export class Wishes extends clientOf(defineList('wishes', { kind: 'set', indexed: true })) {}
 export class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
 export class Members extends clientOf(defineList('members', { kind: 'set', shared: true })) {}
 
