@@ -60,6 +60,8 @@ const SIZES = {
   soakFavorites: [1_600_000, 2_000],
   soakMemoryMb: [512, 512],
   followedOwners: [100_000, 200],
+  /** The owners of the popular item in `owners`. */
+  indexedOwners: [100_000, 400],
   /** The size of the catalog that is compared with the sample films. */
   catalogFilms: [100_000, 500],
 } as const;

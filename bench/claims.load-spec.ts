@@ -24,7 +24,7 @@ async function smallRun(part: string, { skip }: TestContext, ...options: string[
   return findings[0]!;
 }
 
-it.for(['home', 'housekeeping', 'retention-sweep', 'duet', 'many-nodes', 'followers', 'regions', 'large-node', 'soak'])(
+it.for(['home', 'housekeeping', 'retention-sweep', 'duet', 'many-nodes', 'followers', 'owners', 'regions', 'large-node', 'soak'])(
   'no request fails in the part %s',
   async (part, context) => expect((await smallRun(part, context)).failures).toEqual([]),
 );

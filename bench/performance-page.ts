@@ -23,6 +23,7 @@ export const SECTIONS = {
   'many-nodes': 'Many store nodes',
   regions: 'Regions',
   followers: 'Followers',
+  owners: 'Owners of an item',
   catalog: 'A large catalog',
   'cached-lists': 'Cached lists',
   soak: 'Soak',

@@ -22,6 +22,7 @@ import { housekeeping, retentionSweep } from './housekeeping/housekeeping.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { manyNodes } from './many-nodes.js';
+import { owners } from './owners.js';
 import { publish, SECTIONS } from './performance-page.js';
 import { rebuildLatency, rebuildTime } from './rebuilds.js';
 import { regions } from './regions.js';
@@ -51,6 +52,7 @@ const PUBLISHED: Readonly<Record<keyof typeof SECTIONS, Part>> = {
   'many-nodes': manyNodes,
   regions,
   followers,
+  owners,
   catalog: largeCatalog,
   'cached-lists': cachedLists,
   soak,
