@@ -15,7 +15,7 @@ const CONTENTS = [
     items: [
       ...pagesIn(
         'extend',
-        'index tutorial lists updates retention server-writes followers controllers pages nest-applications ship',
+        'index tutorial lists updates retention server-writes owners followers controllers pages nest-applications ship',
       ),
       { text: 'Call services', items: pagesIn('extend', 'services remote-services circuits cache testing') },
       { text: 'More topics', items: pagesIn('extend', 'changing-lists gateway recipes endpoints libraries') },
