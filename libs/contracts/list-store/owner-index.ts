@@ -6,7 +6,6 @@
  */
 import type { Observable } from 'rxjs';
 import { type CallContext, declaredListOf, sharedListOf, TriptychError } from '@app/contracts';
-import type { ItemCount } from './list-store.js';
 
 /** The rows `USER:LIST` or `GROUP@LIST` of a table of declared lists. */
 export interface IndexedList {
@@ -34,6 +33,12 @@ export interface CandidatePage {
   readonly next?: string;
 }
 
+export interface OwnerCount {
+  readonly count: number;
+  /** The fraction of the table to which `count` applies, above 0 and at most 1. */
+  readonly coverage: number;
+}
+
 export interface OwnerIndex {
   /** Declares that the list's rows are indexed, and completes once the declaration is durable. It can be repeated at any time. */
   declare(list: IndexedList, context: CallContext): Observable<void>;
@@ -44,7 +49,7 @@ export interface OwnerIndex {
    */
   candidates(request: CandidatesRequest, context: CallContext): Observable<CandidatePage>;
   /** Estimates the number of rows that hold the item. Fails with INDEX_NOT_READY or STORE_QUORUM_UNAVAILABLE. */
-  estimate(request: IndexedItem, context: CallContext): Observable<ItemCount>;
+  estimate(request: IndexedItem, context: CallContext): Observable<OwnerCount>;
 }
 
 /** Returns an index whose calls all pass through `around`, which supplies the index that makes them. */

@@ -45,5 +45,5 @@ it('estimates a popular item from a sample of the tokens', async () => {
     row: `user-${at}:${at % 2 === 0 ? 'read' : 'wishes'}`,
   }));
   const estimate = await lastValueFrom(indexOver(all).estimate(EMMA, CONTEXT));
-  expect(estimate).toEqual({ count: 1_000, coverage: expect.closeTo(0.25), missing: [] });
+  expect(estimate).toEqual({ count: 1_000, coverage: expect.closeTo(0.25) });
 });

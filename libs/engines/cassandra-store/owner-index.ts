@@ -53,7 +53,6 @@ export function cassandraOwnerIndex(partitions: Pick<Partitions, 'readHolders'>,
         map(({ holders, hasMore }) => ({
           count: holders.filter(({ row }) => isRowOfList(query, row)).length,
           coverage: hasMore ? Number(holders.at(-1)!.token - TOKEN_MIN + 1n) / TOKEN_COUNT : 1,
-          missing: [],
         })),
       ),
   };

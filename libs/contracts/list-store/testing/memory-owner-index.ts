@@ -20,6 +20,6 @@ export function memoryOwnerIndex(rows: MemoryRows, answer: <T>(context: CallCont
         const page = left.sort().slice(0, limit);
         return { rows: page, ...(left.length > limit && { next: CURSOR_PREFIX + page.at(-1)! }) };
       }),
-    estimate: (query, context) => answer(context, () => ({ count: holders(query).length, coverage: 1, missing: [] })),
+    estimate: (query, context) => answer(context, () => ({ count: holders(query).length, coverage: 1 })),
   };
 }

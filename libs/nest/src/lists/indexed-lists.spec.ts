@@ -95,7 +95,7 @@ it('an erased user is no longer an owner, and no route is generated', async () =
   ).toHaveLength(1);
 });
 
-it('startup declares an index in both stores of a migration, retries, and logs the reason once', async () => {
+it('an index is declared in both stores of a migration, again after a failure and every five minutes, until that is denied', async () => {
   const cluster = new SimulatedMigration(1);
   const { migrating: migration, settings } = cluster.gateways[0]!;
   const old = vi.spyOn(cluster.sides.old.store.ownerIndex!, 'declare');
@@ -118,4 +118,7 @@ it('startup declares an index in both stores of a migration, retries, and logs t
   next.mockReset();
   cluster.clock.advance(30_000);
   expect(next).toHaveBeenCalledOnce();
+  old.mockClear().mockReturnValue(throwError(() => new TriptychError('ACCESS_DENIED', 'only a reader')));
+  cluster.clock.advance(600_000);
+  expect([old, next, warn].map(({ mock }) => mock.calls.length)).toEqual([1, 3, 1]);
 });

@@ -125,20 +125,8 @@ it('rejects a malformed item or limit', () => {
 it('extrapolates an estimate from the part of the table that was counted', () => {
   const { list, store, settled, context } = shop();
   const estimate = () => settled(list.estimateOwners({ item: 'emma' }, context()));
-  vi.spyOn(store.ownerIndex, 'estimate').mockReturnValueOnce(of({ count: 30, coverage: 0.25, missing: [] }));
+  vi.spyOn(store.ownerIndex, 'estimate').mockReturnValueOnce(of({ count: 30, coverage: 0.25 }));
   expect([estimate(), estimate()]).toEqual([{ count: 120 }, { count: 0 }]);
-});
-
-it('declares the index again if it is not ready, and fails with the reason', () => {
-  const { page, store } = shop();
-  const declare = vi
-    .spyOn(store.ownerIndex, 'declare')
-    .mockReturnValue(throwError(() => new TriptychError('STORE_FULL', 'full')));
-  for (let query = 0; query < 2; query++) {
-    store.failNext(new TriptychError('INDEX_NOT_READY', 'still building'));
-    expect(() => page(1)).toThrow('still building');
-  }
-  expect(declare).toHaveBeenCalledExactlyOnceWith({ table: 'user-sets', list: 'wishes' }, expect.anything());
 });
 
 it("a host denies a device's context, and an application that may not read the list", () => {

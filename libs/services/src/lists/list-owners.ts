@@ -3,18 +3,17 @@
  * each is confirmed by the list's ordinary lookup at QUORUM, which also applies limits and erasures.
  */
 import { hash } from 'node:crypto';
-import { catchError, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, tap, throwError, toArray } from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, throwError, toArray } from 'rxjs';
 import {
   assert,
   type CallContext,
   declaredListOf,
   FOLLOWER_PRINCIPAL,
   type RowKey,
-  serviceContext,
   sharedListOf,
   TriptychError,
 } from '@app/contracts';
-import type { IndexedItem, IndexedList, ListStore, OwnerIndex } from '@app/list-store';
+import type { IndexedItem, ListStore, OwnerIndex } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { requireServerCaller } from '../client/call-contexts.js';
 import { PAGE_MAX } from '../read-in-pages.js';
@@ -28,7 +27,6 @@ const ROUND_CANDIDATES = 100;
 const ROUNDS_TIME_SHARE = 1 / 3;
 const CONFIRMED_AT_ONCE = 4;
 const CHECKSUM_LENGTH = 12;
-const DECLARE_TIMEOUT_MS = 5_000;
 
 export interface OwnerPorts {
   readonly index: OwnerIndex | undefined;
@@ -47,7 +45,6 @@ interface Found {
 export function listOwners(declaration: ListDeclaration, { index, rows, clock }: OwnerPorts): IndexedService {
   assert(index !== undefined, 'this store does not support indexed lists');
   const list = indexedListOf(declaration);
-  const redeclare = redeclaring(index, list, clock);
   const ownerOf = (key: RowKey): string | undefined =>
     declaration.list.shared === true ? sharedListOf(key)?.group : declaredListOf(key)?.user;
 
@@ -90,16 +87,14 @@ export function listOwners(declaration: ListDeclaration, { index, rows, clock }:
           );
         return fill({ owners: [], next: after === undefined ? undefined : openCursor(query, after) }).pipe(
           map(({ owners, next }) => ({ owners, next: next === undefined ? null : cursorOf(query, next) })),
-          tap({ error: redeclare }),
         );
       }),
     estimateOwners: ({ item }, context) =>
       defer(() => {
         requireServerCaller(context);
-        return index.estimate({ ...list, item: checkId('item', item) }, context).pipe(
-          map(({ count, coverage }) => ({ count: count === 0 ? 0 : Math.round(count / coverage) })),
-          tap({ error: redeclare }),
-        );
+        return index
+          .estimate({ ...list, item: checkId('item', item) }, context)
+          .pipe(map(({ count, coverage }) => ({ count: Math.round(count / coverage) })));
       }),
   };
 }
@@ -111,19 +106,6 @@ const yielding = ({ deadlineMs, traceId }: CallContext): CallContext => ({
   priority: 'background',
   principal: { kind: 'service', name: FOLLOWER_PRINCIPAL },
 });
-
-/**
- * Returns a function that declares the index again if an error says that it is not ready. A cluster that was restored from a backup
- * can have lost the declaration that this process made when it started. The query does not wait, and already reports the problem.
- */
-function redeclaring(index: OwnerIndex, list: IndexedList, clock: Clock): (error: unknown) => void {
-  let untilMs = -Infinity;
-  return (error) => {
-    if (!(error instanceof TriptychError) || error.code !== 'INDEX_NOT_READY' || clock.monotonicMs() < untilMs) return;
-    untilMs = clock.monotonicMs() + DECLARE_TIMEOUT_MS;
-    index.declare(list, serviceContext('lists', untilMs)).subscribe({ error: () => {} });
-  };
-}
 
 /** The error of a lookup may name its row, and a controller may forward the error to a device. */
 function withoutOwner(error: unknown): unknown {
