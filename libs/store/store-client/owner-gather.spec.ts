@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { throwError } from 'rxjs';
 import { PATTERNS, TriptychError } from '@app/contracts';
 import { tokenOf } from '@app/store';
-import { codeOf } from '@app/store/testing';
+import { codeOf, withKnobs } from '@app/store/testing';
 import { users, Wishes, WISHES } from './testing/wishes.js';
 
 const NO_REPAIR = { hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 } };
@@ -16,6 +16,12 @@ describe('[F58] the candidates for an item', () => {
     const other = { table: WISHES.table, row: 'ann:wishes-2', add: [{ item: 'dune', value: new Uint8Array(0) }], remove: [] };
     wishes.cluster.run(wishes.store.writeAll(other, wishes.cluster.context()));
     for (const limit of [1, 7, 30, 1_000]) expect(wishes.owners('dune', limit)).toEqual(all.slice(0, 30));
+    // Busy nodes return fewer rows than they were asked for.
+    const short = withKnobs(
+      () => 2,
+      () => wishes.owners('dune', 30),
+    );
+    expect(short).toEqual(all.slice(0, 30));
     expect(wishes.page('emma')).toEqual({ rows: [] });
 
     wishes.transport.log.length = 0;

@@ -57,7 +57,8 @@ export const OWNER_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/node/owners/list-owners.ts',
     find: "?.phase === 'ready') return;",
     replace: ' !== undefined) return;',
-    foundBy: OWNER_SEEDS,
+    foundBy: INDEX_SPEC,
+    test: 'fails queries until it ends',
   },
   {
     name: 'build-ignores-writes-in-flight',

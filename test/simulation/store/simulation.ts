@@ -119,7 +119,7 @@ export const FOLLOWERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasFo
 export const CONDITIONS: SimulationOptions = { ...LIMITS, hasLimits: false, hasConditions: true, deviceCount: 1 };
 
 /** An additional list is indexed. */
-export const OWNERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasIndex: true, deviceCount: 1 };
+export const OWNERS: SimulationOptions = { ...LIMITS, hasLimits: false, hasIndex: true, deviceCount: 4 };
 
 /** The lists begin with hundreds of actors. An abridged token does not always notice a restore, so there is none. */
 export const AGED: SimulationOptions = { earlierStarts: AGED_STARTS, hasBackups: false, olderRelease: 'none' };

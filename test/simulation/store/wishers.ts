@@ -150,7 +150,7 @@ export class Wishers {
       // The limits on faults see only the damage that a node has found.
       node.rows.markDamaged(key);
     } else return;
-    scene.count(`owners: harm to a ${harm}`);
+    scene.count(`owners: harm (${harm})`);
   }
 
   #checkIndexes(): void {

@@ -195,6 +195,13 @@ describe('the threat model', { timeout: 300_000 }, () => {
     }
   });
 
+  it('an operator drops the index that an application has declared', async () => {
+    expect(await maySend(callers['Application']!, PATTERNS.declareIndex, { table: 'user-sets', list: 'wishes' })).toBe(true);
+    const drop = (): Promise<string> => hosts.operate('lists drop-index wishes --yes');
+    await expect.poll(drop, { timeout: 60_000 }).toContain('Dropped the index of wishes');
+    await expect(drop()).rejects.toThrow('the list wishes has no index');
+  });
+
   it('an application registers only its own lists for export and erasure', async () => {
     const operation = { kind: 'add', value: Uint8Array.of() };
     const register = (item: string, row = 'declared-lists'): Promise<boolean> =>
