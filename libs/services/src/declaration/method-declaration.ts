@@ -105,6 +105,8 @@ export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Re
   readonly isPaged?: true;
   /** @internal Throws if the implementation, as it was registered, cannot serve the request. */
   readonly requireOf?: (request: unknown, source: object) => void;
+  /** @internal Marks a read of the lists of all owners, which a device's context may not make. It has only the caller's deadline. */
+  readonly spansOwners?: true;
   /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
   readonly itemsOf?: (request: any) => BatchItems;
 }
