@@ -272,7 +272,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  * They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|STORED_TABLES|SYSTEM_TABLE|USER_TABLES|DECLARED_LIST_TABLES|LIST_NAME_PATTERN|FOLLOWER_PARTS|PART_LEAVES|WRITE_BUDGET|listOfRow|isBuiltInList|followedName|fieldsOfValue|withFields|replacesItem|refreshOf|KEEP_DATE|checkUpdate|isJsonField|fractionBetween|POSITION_DIGITS|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|STORED_TABLES|SYSTEM_TABLE|USER_TABLES|DECLARED_LIST_TABLES|LIST_NAME_PATTERN|FOLLOWER_PARTS|PART_LEAVES|WRITE_BUDGET|listOfRow|isBuiltInList|isOverflowRow|followedName|fieldsOfValue|withFields|replacesItem|refreshOf|KEEP_DATE|checkUpdate|isJsonField|fractionBetween|POSITION_DIGITS|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 const ALIASES: Readonly<Record<string, string>> = Object.fromEntries(
@@ -326,7 +326,7 @@ const WALKING: readonly (readonly [names: RegExp, to: RegExp])[] = [
   [/^rowOfTokenIndexKey$/, /^node\/(repair\/scrubber\.ts$|backup\/)/],
   [/^rowOfRecordKey$/, /^node\/(repair\/(scrubber|stream-page)\.ts$|backup\/)|^adapters\/(merge-chains|row-replay)\.ts$/],
   [/^(KeyCursor|tokenCursor)$/, /^node\/repair\/row-tree\.ts$/],
-  [/^rowsIn$/, /^node\/(node-parts\.ts$|backup\/)|^adapters\/restored-rows\.ts$|^server\/follower-lags\.ts$/],
+  [/^rowsIn$/, /^node\/(node-parts\.ts$|backup\/)|^adapters\/(restored-rows|stopped-node)\.ts$|^server\/follower-lags\.ts$/],
 ];
 
 /** The device client may import neither packages nor Node modules, and its core must be simulatable. */

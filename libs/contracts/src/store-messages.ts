@@ -430,6 +430,7 @@ export const PATTERNS = {
   ring: 'store.ring',
   count: 'store.count',
   scan: 'store.scan',
+  activateOverflow: 'store.activate-overflow',
   declareIndex: 'store.declare-index',
   owners: 'store.owners',
   journal: 'store.journal',

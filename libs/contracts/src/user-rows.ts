@@ -44,3 +44,10 @@ export function sharedListOf({ table, row }: RowKey): { readonly group: string; 
 /** Returns the user who owns a row, or null if the row belongs to no user. */
 export const ownerOfRow = (key: RowKey): string | null =>
   (BUILT_IN_LIST_TABLES as readonly string[]).includes(key.table) ? key.row : (declaredListOf(key)?.user ?? null);
+
+/** The number of rows of erasure records that every release reads. @internal */
+export const FIRST_ERASURE_ROWS = 256;
+
+/** Whether the row takes the erasure records that a full row has no room for. Such a row needs data format 11. @internal */
+export const isOverflowRow = ({ table, row }: RowKey): boolean =>
+  table === SYSTEM_TABLE && Number(/^erasures\.(\d+)$/.exec(row)?.[1]) >= FIRST_ERASURE_ROWS;

@@ -26,6 +26,7 @@ import { briefly, inOrder, type ReadBasis, readBases } from './erasure-bases.js'
 import { closeErasure, erasedAt, openErasure, recordErasure } from './erasure-records.js';
 import { type Erasure, type OpenErasure, openValue } from './erasure-rows.js';
 import type { NextContext } from './read-row.js';
+import { isFull } from './row-paths.js';
 import { clearErased } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
@@ -45,8 +46,9 @@ const NO_SESSION: ErasingSession = { seenOf: () => undefined, record: () => {} }
 const VALUE_MAX_BYTES = 8 * 1024;
 
 /**
- * Emits once a quorum has the record and has cleared every row. Fails with the errors of the store, or with LIST_FULL if the
- * cluster has no room for the record. After any other failure, or after unsubscribing, a sweep may still finish the erasure.
+ * Emits once a quorum has the record and has cleared every row. Fails with the errors of the store, with LIST_FULL if too many
+ * erasures are open, or with STORE_TABLE_UNKNOWN if the record needs a data format that cannot be activated yet. After any other
+ * failure, or after unsubscribing, a sweep may still finish the erasure.
  */
 export function eraseUser(ports: ErasePorts, user: string, context: NextContext, session = NO_SESSION): Observable<Erasure> {
   return eraseAndCount(ports, user, context, session).pipe(map(({ erasure }) => erasure));
@@ -146,7 +148,8 @@ export function eraseUsers(
 function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContext): Observable<unknown> {
   return recordErasure(store, erasure, context).pipe(
     catchError((error: unknown) =>
-      isFull(error)
+      // A sweep could not record the erasure either.
+      isFull(error) || (error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN')
         ? closeErasure(store, erasure, context).pipe(concatMap(() => throwError(() => error)))
         : throwError(() => error),
     ),
@@ -162,8 +165,6 @@ function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[]
     ...enginesOf(ports).map((engine) => recordErasure(engine, erasure, optional)),
   ]).pipe(catchError(() => of(null)));
 }
-
-const isFull = (error: unknown): boolean => error instanceof TriptychError && error.code === 'LIST_FULL';
 
 /** Drops the `pending` of an inner write, which the caller cannot use. */
 function withoutPending(error: unknown): unknown {

@@ -14,18 +14,21 @@ import {
   type NewItem,
   type RowKey,
   sharedRowName,
+  SYSTEM_TABLE,
 } from '@app/contracts';
 import {
   type Erasure,
+  isErasureRow,
   latestErasures,
+  nextRowOf,
   OPEN_ROWS,
   type OpenErasure,
   openErasureIn,
-  RECORD_ROWS,
   recordIn,
   recordNameOf,
   recordRowOf,
   recordValue,
+  ROW_LIMIT,
 } from './erasure-rows.js';
 import { coveringSubjects, isRowOfSubject, partsOfSubject, subjectOfRow } from './subjects.js';
 
@@ -47,11 +50,13 @@ interface RowEdit {
 /** An update of fields advances `writtenAtMs`, but does not make the rest of the item newer than an erasure. */
 type AddedItem = Item & { readonly addedAtMs: number };
 
-const recordsIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => RECORD_ROWS.flatMap((key) => rows.items(key).map(recordIn));
+/** A stopped node may hold an overflow row but not the full row before it, so the rows are found by name. */
+const recordsIn = (rows: BackupRows): Erasure[] =>
+  [...rows.rowsOf(SYSTEM_TABLE, 'erasures.')].filter(isErasureRow).flatMap((key) => rows.items(key).map(recordIn));
 const openIn = (rows: Pick<BackupRows, 'items'>): OpenErasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
 
 /** Returns the erasures that a backup has, open or closed. A user can appear more than once. */
-export const erasuresIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => [...recordsIn(rows), ...openIn(rows)];
+export const erasuresIn = (rows: BackupRows): Erasure[] => [...recordsIn(rows), ...openIn(rows)];
 
 export class ErasedInBackup {
   /** The time of each user's latest erasure, according to the backup and to all other sources. */
@@ -126,11 +131,22 @@ export class ErasedInBackup {
         if (this.rows.items(key).length < count) this.leftOut.add(user);
       }
     }
-    for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user)))
-      yield {
-        key,
-        put: erasures.map((one) => ({ item: recordNameOf(one.user), value: recordValue(one), writtenAtMs: one.erasedAtMs })),
-      };
+    for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user))) yield* this.#record(key, erasures);
+  }
+
+  /** Puts the records into a row, and those that do not fit into its overflow rows. */
+  *#record(key: RowKey, erasures: readonly Erasure[]): Generator<RowEdit> {
+    const names = new Set(this.rows.items(key).map(({ item }) => item));
+    let room = ROW_LIMIT.items - names.size;
+    const { fitting = [], others = [] } = Object.groupBy(erasures, ({ user }) =>
+      names.has(recordNameOf(user)) || room-- > 0 ? 'fitting' : 'others',
+    );
+    yield {
+      key,
+      put: fitting.map((one) => ({ item: recordNameOf(one.user), value: recordValue(one), writtenAtMs: one.erasedAtMs })),
+    };
+    for (const [row, some] of Map.groupBy(others, ({ user }) => nextRowOf(key, user).row))
+      yield* this.#record({ ...key, row }, some);
   }
 }
 

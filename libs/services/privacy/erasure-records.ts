@@ -1,5 +1,5 @@
 /** Reads and writes the items that erasure-rows.ts describes. Everything here fails with the errors of the store. */
-import { concatMap, defer, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
+import { catchError, concatMap, defer, from, map, type Observable, of, toArray } from 'rxjs';
 import { type ListStore, type ListStoreRequest, readList } from '@app/list-store';
 import type { Random } from '@app/time';
 import {
@@ -22,9 +22,10 @@ import {
   sweptValue,
 } from './erasure-rows.js';
 import type { NextContext, RowReader } from './read-row.js';
+import { isFull, type PathRow, readPath, readTrees, writeToPath } from './row-paths.js';
 import { coveringSubjects } from './subjects.js';
 
-const ROWS_AT_ONCE = 8;
+const timesIn = (path: readonly PathRow[]): number[] => path.flatMap(({ items }) => items.map((one) => recordIn(one).erasedAtMs));
 
 /** Emits the time of the latest recorded erasure that covers the subject, or null if there is none. */
 export function erasedAt(
@@ -33,10 +34,9 @@ export function erasedAt(
   context: NextContext,
   levels: Pick<ListStoreRequest, 'level' | 'fallback'> = { level: 'QUORUM' },
 ): Observable<number | null> {
-  return defer(() =>
-    store.get({ ...recordRowOf(user), ...levels, items: coveringSubjects(user).map(recordNameOf) }, context()),
-  ).pipe(
-    map(({ items }) => items.flatMap((item) => (item ? recordIn(item).erasedAtMs : []))),
+  const request = { ...recordRowOf(user), ...levels, items: coveringSubjects(user).map(recordNameOf) };
+  return readPath(store, request, user, context).pipe(
+    map(timesIn),
     map((times) => (times.length === 0 ? null : Math.max(...times))),
   );
 }
@@ -48,13 +48,12 @@ export function recordErasure(
   context: NextContext,
 ): Observable<unknown> {
   const { user, erasedAtMs } = erasure;
-  const operation = { kind: 'add', value: recordValue(erasure) } as const;
-  return defer(() => store.get({ ...recordRowOf(user), level: 'QUORUM', items: [recordNameOf(user)] }, context())).pipe(
-    map(({ items: [item] }) => (item ? recordIn(item).erasedAtMs : null)),
-    concatMap((knownMs) =>
-      knownMs !== null && knownMs >= erasedAtMs
+  const item = recordNameOf(user);
+  return readPath(store, { ...recordRowOf(user), level: 'QUORUM', items: [item] }, user, context).pipe(
+    concatMap((path) =>
+      timesIn(path).some((knownMs) => knownMs >= erasedAtMs)
         ? of(null)
-        : store.write({ ...recordRowOf(user), item: recordNameOf(user), operation, level: 'QUORUM' }, context()),
+        : writeToPath(store, path, { item, value: recordValue(erasure) }, context),
     ),
   );
 }
@@ -72,20 +71,25 @@ export function openErasure(
   );
 }
 
-export function recordSweep(store: Pick<ListStore, 'write'>, swept: SweptErasure, context: NextContext): Observable<unknown> {
-  const operation = { kind: 'add', value: sweptValue(swept) } as const;
-  return defer(() =>
-    store.write({ ...sweptRowOf(swept.user), item: recordNameOf(swept.user), operation, level: 'QUORUM' }, context()),
+export function recordSweep(
+  store: Pick<ListStore, 'get' | 'write'>,
+  swept: SweptErasure,
+  context: NextContext,
+): Observable<unknown> {
+  const [key, item] = [sweptRowOf(swept.user), recordNameOf(swept.user)];
+  const write = (path: readonly PathRow[]) => writeToPath(store, path, { item, value: sweptValue(swept) }, context);
+  // Only a full row makes a read necessary.
+  return write([{ key, items: [] }]).pipe(
+    catchError((error: unknown) => {
+      if (!isFull(error)) throw error;
+      return readPath(store, { ...key, level: 'QUORUM', items: [item] }, swept.user, context).pipe(concatMap(write));
+    }),
   );
 }
 
-/** Emits the result of each user's latest sweep. Older releases record none. */
+/** Emits the result of each user's latest sweep. Older releases record none. Needs memory for all of them. */
 export const listSweeps = (store: RowReader, context: NextContext): Observable<SweptErasure[]> =>
-  from(SWEPT_ROWS).pipe(
-    mergeMap((key) => readList(store, key, context), ROWS_AT_ONCE),
-    concatMap((items) => items.map(sweptIn)),
-    toArray(),
-  );
+  readTrees(store, SWEPT_ROWS, context).pipe(map(sweptIn), toArray());
 
 export const closeErasure = (
   store: Pick<ListStore, 'write'>,
@@ -115,13 +119,9 @@ export interface ListedErasure extends Erasure {
   readonly isOpen: boolean;
 }
 
-/** Emits the latest erasure of every erased user, oldest first. */
+/** Emits the latest erasure of every erased user, oldest first. Needs memory for all of them. */
 export function listErasures(store: RowReader, context: NextContext): Observable<ListedErasure[]> {
-  const recorded$ = from(RECORD_ROWS).pipe(
-    mergeMap((key) => readList(store, key, context), ROWS_AT_ONCE),
-    concatMap((items) => items.map(recordIn)),
-    toArray(),
-  );
+  const recorded$ = readTrees(store, RECORD_ROWS, context).pipe(map(recordIn), toArray());
   // Read the open erasures first. An erasure that is closed in the meantime then has its record.
   return openErasures(store, context).pipe(
     concatMap((open) =>

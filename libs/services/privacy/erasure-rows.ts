@@ -8,11 +8,15 @@
  * Each attempt has its own open item, so closing one never closes another. The result of a sweep is not part of the record, because
  * a slow sweep could then overwrite the record of a later erasure.
  *
+ * A row holds 10,000 items. Each row of records or results has 64 *overflow rows* for the items that no longer fit, and so on. A
+ * subject's item is thus on one path through a tree of rows. Items are never removed, so the size of a row tells a reader whether
+ * the path continues. A marker would need room, which a row that 0.4.0 has filled lacks.
+ *
  * Older releases write an open item as {"user", "wallMs"}, and sweep it by date (dated-sweep.ts).
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { CLOCK_SKEW_MAX_MS, type Item, type RowKey, SYSTEM_TABLE } from '@app/contracts';
+import { CLOCK_SKEW_MAX_MS, FIRST_ERASURE_ROWS, type Item, type RowKey, STORED_TABLES, SYSTEM_TABLE } from '@app/contracts';
 import { coveringSubjects } from './subjects.js';
 
 export interface Erasure {
@@ -46,18 +50,18 @@ export interface SweptErasure extends Erasure {
 const rowsNamed = (name: string, count: number): readonly RowKey[] =>
   Array.from({ length: count }, (_, shard) => ({ table: SYSTEM_TABLE, row: `${name}.${shard}` }));
 
-/** A row holds 10,000 items, so a cluster can record about 2.4 million users. The number of rows is part of the format. */
-export const RECORD_ROWS = rowsNamed('erasures', 256);
+/** The first row of each path. The numbers of rows are part of the format. */
+export const RECORD_ROWS = rowsNamed('erasures', FIRST_ERASURE_ROWS);
 const USERS_OPEN_ROWS = 16;
 /**
  * Every gateway reads these rows, so there are few of them. The last is for groups and single lists. Releases before 0.4.0 do not
  * read it, and would otherwise close such an erasure without sweeping its rows.
  */
 export const OPEN_ROWS = rowsNamed('open-erasures', USERS_OPEN_ROWS + 1);
-export const SWEPT_ROWS = rowsNamed('swept-erasures', 256);
+export const SWEPT_ROWS = rowsNamed('swept-erasures', FIRST_ERASURE_ROWS);
 
 const isUser = (subject: string): boolean => !/[@/]/.test(subject);
-/** All records of an owner share a row, so that one read finds those that cover a list. */
+/** All records of an owner share a path, so that one read of each row finds those that cover a list. */
 const shardOf = (subject: string): number => crc32(coveringSubjects(subject)[0]!) % RECORD_ROWS.length;
 
 /**
@@ -74,6 +78,27 @@ export function recordNameOf(subject: string): string {
 export const sweptRowOf = (user: string): RowKey => SWEPT_ROWS[shardOf(user)]!;
 export const recordRowOf = (user: string): RowKey => RECORD_ROWS[shardOf(user)]!;
 export const openRowOf = (user: string): RowKey => OPEN_ROWS[isUser(user) ? crc32(user) % USERS_OPEN_ROWS : USERS_OPEN_ROWS]!;
+
+const OVERFLOW_ROWS = 64;
+/** Tests lower this limit, together with that of their store. */
+export const ROW_LIMIT: { readonly items: number } = {
+  items: STORED_TABLES.find(({ name }) => name === SYSTEM_TABLE)!.maxItemsPerRow,
+};
+
+/** The margin allows for adds that were in flight when the row rejected one, and for Cassandra's count, which is an estimate. */
+export const mayHaveOverflowed = (itemCount: number): boolean => itemCount >= 0.99 * ROW_LIMIT.items;
+
+/** Overflow rows continue the numbering, so every rule for the rows `erasures.N` applies to them. */
+function overflowRow({ table, row }: RowKey, index: number): RowKey {
+  const [name, number] = row.split('.');
+  return { table, row: `${name}.${FIRST_ERASURE_ROWS + Number(number) * OVERFLOW_ROWS + index}` };
+}
+
+export const overflowRowsOf = (key: RowKey): RowKey[] => Array.from({ length: OVERFLOW_ROWS }, (_, at) => overflowRow(key, at));
+
+/** Returns the row that follows `key` on a subject's path. */
+export const nextRowOf = (key: RowKey, subject: string): RowKey =>
+  overflowRow(key, hash('sha256', `${key.row} ${coveringSubjects(subject)[0]}`, 'buffer')[0]! % OVERFLOW_ROWS);
 
 export const isErasureRow = ({ table, row }: RowKey): boolean => table === SYSTEM_TABLE && /^(open-)?erasures\.\d+$/.test(row);
 

@@ -10,14 +10,14 @@ import { LIST_PAGE_ITEMS, type ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { concatMap, defer, forkJoin, map, type Observable, of, shareReplay, tap } from 'rxjs';
 import { erasedAt, openErasures } from './erasure-records.js';
-import { recordNameOf, recordRowOf } from './erasure-rows.js';
+import { mayHaveOverflowed, recordNameOf, recordRowOf } from './erasure-rows.js';
 import type { NextContext } from './read-row.js';
 import { RecentErasures } from './recent-erasures.js';
 import { coveringSubjects } from './subjects.js';
 
 interface SharedRead {
   readonly beganMs: number;
-  /** Emits null if the row has more than one page. */
+  /** Emits null if the row has more than one page, or may have overflowed. */
   readonly names$: Observable<ReadonlySet<string> | null>;
 }
 
@@ -58,7 +58,7 @@ export class ErasureTimes {
     let read = this.#reads.get(key.row);
     if (read === undefined || nowMs - read.beganMs >= ERASURE_RECORDS_SHARED_FOR_MS) {
       const names$ = this.store.list({ ...key, level: 'QUORUM', limit: LIST_PAGE_ITEMS }, this.context()).pipe(
-        map(({ items, more }) => (more ? null : new Set(items.map(({ item }) => item)))),
+        map(({ items, more }) => (more || mayHaveOverflowed(items.length) ? null : new Set(items.map(({ item }) => item)))),
         tap({ error: () => this.#reads.delete(key.row) }),
         shareReplay(1),
       );

@@ -34,6 +34,8 @@ export { decodeProposal, isProposal, laneOf } from './core/conditions/decree.js'
 export { indexName, indexOfRow } from './core/row/owner-entries.js';
 export { indexNotReady } from './node/owners/list-owners.js';
 export { FORMAT_9_FEATURE } from './core/membership/features.js';
+/** @internal */
+export { overflowNotActive } from './node/membership/activate-overflow.js';
 export { followedBy } from './core/row/superseded-dots.js';
 export { decodeDelta, type Delta, encodeDelta, isCell } from './core/row/delta.js';
 export { decodeBatch, deltasOf, encodeBatch, type PreparedItem } from './core/row/prepared-batch.js';

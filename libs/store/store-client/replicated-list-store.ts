@@ -13,6 +13,7 @@ import {
   type CountRequest,
   type GetReply,
   type GetRequest,
+  isOverflowRow,
   type ListReply,
   type ListRequest,
   PATTERNS,
@@ -24,6 +25,7 @@ import {
   type RowReply,
   type ScanReply,
   type ScanRequest,
+  SYSTEM_TABLE,
   TriptychError,
   type WatchEvent,
   type WatchRequest,
@@ -51,6 +53,7 @@ import {
 } from '@app/list-store';
 import { defer, map, type Observable, throwError } from 'rxjs';
 import { addAll } from './add-all.js';
+import { afterActivation } from './after-activation.js';
 import type { BatchCalls } from './batch-run.js';
 import { clearRow } from './clear-row.js';
 import { ConditionalWrites } from './conditional-writes.js';
@@ -139,7 +142,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
     };
     const isPlain = request.condition === undefined && request.pending === undefined;
     const write = () => (isPlain ? writeItem(this.#calls, request, context) : this.#conditional.write(request, context));
-    return deferMap(write, asItIs, counted);
+    const write$ = deferMap(write, asItIs, counted);
+    return request.table === SYSTEM_TABLE ? this.#inFormat(request, context, write$) : write$;
   }
 
   /** Sends only PREPARE, which has no effect. To commit the resulting delta, pass it to `write` as `pending`. */
@@ -148,7 +152,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return writeBatch(this.#batchCalls, request, context);
+    return this.#inFormat(request, context, writeBatch(this.#batchCalls, request, context));
   }
 
   clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
@@ -156,7 +160,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
-    return addAll(this.#calls, request, context);
+    return this.#inFormat(request, context, addAll(this.#calls, request, context));
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
@@ -215,6 +219,17 @@ export class ReplicatedListStore implements ListStore, TableScan {
       clock,
       random,
     });
+  }
+
+  /** Activates the data format that the row needs. A retry has done so in its first attempt. */
+  #inFormat<T>(request: RowKey & { readonly pending?: unknown }, context: CallContext, write$: Observable<T>): Observable<T> {
+    if (!isOverflowRow(request) || request.pending !== undefined) return write$;
+    const members = (): readonly RingMember[] => {
+      const { ring } = this.ring;
+      if (ring === null) throw ringUnknown();
+      return this.#calls.order(ring, ring.reply.members, this.#calls.phases.commit.needed);
+    };
+    return afterActivation(this.options.transport, members, context, write$);
   }
 
   #readAtLevels<T extends RowReply>(

@@ -57,6 +57,8 @@ export interface Peer {
   readonly release?: string;
   /** Set if the peer has an application's certificate: the only lists that it may use. Its role is then `application`. */
   readonly rights?: ListRights;
+  /** Set if the peer runs 0.4.0 or an earlier release. @internal */
+  readonly isEarlier?: true;
 }
 
 export type RefusalReason =
@@ -141,12 +143,14 @@ const isTextByName = (value: unknown): boolean =>
 /** Returns the protocol version for a connection that both ends have accepted. */
 export const commonVersion = (ours: Greeting, theirs: Greeting): number => Math.min(ours.maxVersion, theirs.maxVersion);
 
+/** Every release up to 0.4.0 offers a protocol version that this one does not. */
+export const isEarlierRelease = ({ minVersion }: Greeting): boolean => minVersion < OLDEST_WIRE_VERSION;
+
 export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | undefined {
   if (theirs.clusterId !== ours.clusterId) return refusal('cluster', ours.clusterId, theirs.clusterId);
   const { name, role, release = '' } = theirs;
   // A current build needs no check, so its program may give it any name.
-  const isOlder = theirs.minVersion < OLDEST_WIRE_VERSION;
-  if (isOlder && (role === 'store' || role === REGION_ROLE) && UNSUPPORTED_RELEASE.test(release)) {
+  if (isEarlierRelease(theirs) && (role === 'store' || role === REGION_ROLE) && UNSUPPORTED_RELEASE.test(release)) {
     const remedy = 'Upgrade every process to 0.4.0 first, or stop the whole cluster and start it with the new release.';
     const details = { reason: 'version', theirs: release };
     return new TriptychError('WIRE_HANDSHAKE_REFUSED', `The peer ${name} runs ${release}. ${remedy}`, details);

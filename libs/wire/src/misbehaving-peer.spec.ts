@@ -23,6 +23,14 @@ function requestOf(wire: SimWire, pattern: string, value: unknown, credit = 8): 
 
 const handlers = { never: () => NEVER, echo: (payload: unknown) => of(payload) };
 
+it('a server tells a client of 0.4.0 from a current one', () => {
+  const wire = new SimWire({ handlers }).connected();
+  const greeting = { ...greetingOf(identityOf('raw'), 1 << 20), minVersion: 3 };
+  RawPeer.connect(wire).sendFrame(FrameKind.hello, 0, encodeGreeting(greeting));
+  wire.settle();
+  expect(wire.server.callers().map(({ isEarlier }) => isEarlier)).toEqual([undefined, true]);
+});
+
 describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its connection, with its calls', () => {
   const breaches: Record<string, (wire: SimWire, peer: RawPeer) => void> = {
     'by a length that no frame has': (_wire, peer) => peer.send(Buffer.from('GET / HTTP/1.1\r\n\r\n')),

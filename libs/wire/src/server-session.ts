@@ -14,6 +14,7 @@ import {
   decodeGreeting,
   encodeGreeting,
   greetingOf,
+  isEarlierRelease,
   received,
   refusal,
   refusalOf,
@@ -170,6 +171,7 @@ export class ServerSession implements LinkOwner, CallSession {
     const theirs = decodeGreeting(bytes.subarray(start, end));
     const { name, role, release } = theirs;
     this.peer = { name, role, remote: this.peer.remote, ...(release !== undefined && { release }) };
+    if (isEarlierRelease(theirs)) this.peer = { ...this.peer, isEarlier: true };
     const { certificate } = this.link;
     const rights = certificate && certifiedRights(certificate.uris, theirs);
     if (rights !== undefined) this.peer = { ...this.peer, role: 'application', rights };

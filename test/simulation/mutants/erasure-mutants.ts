@@ -5,6 +5,7 @@ const ERASE_SPEC = 'libs/services/privacy/erase-user.spec.ts';
 const MIGRATION_SPEC = 'libs/services/privacy/during-migration.spec.ts';
 const REGIONS_SPEC = 'libs/services/privacy/across-regions.spec.ts';
 const BACKUP_SPEC = 'libs/data-tools/backup/restore/backup-erasures.spec.ts';
+const PATHS_SPEC = 'libs/services/privacy/row-paths.spec.ts';
 const PURGE_SPEC = 'libs/store/src/adapters/lmdb-purge.spec.ts';
 const ROUNDS_SPEC = 'libs/store/src/node/storage/purge-rounds.spec.ts';
 const SEEDS = 'test/simulation/mutants/erasure-seeds.ts';
@@ -57,6 +58,22 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     find: '{ table, row, level, within }',
     replace: '{ table, row, level }',
     foundBy: SEEDS,
+  },
+  {
+    name: 'overflow-rows-not-listed',
+    breaks: 'a reader of all erasure records also reads the overflow rows',
+    file: 'libs/services/privacy/row-paths.ts',
+    find: 'mayHaveOverflowed(items.length)',
+    replace: 'mayHaveOverflowed(0)',
+    foundBy: PATHS_SPEC,
+  },
+  {
+    name: 'overflow-before-other-regions',
+    breaks: 'a record overflows only once every linked region has data format 11',
+    file: 'libs/store/src/node/membership/activate-overflow.ts',
+    find: 'ring?.features?.includes(OVERFLOW_FEATURE) !== true',
+    replace: 'ring === null',
+    foundBy: PATHS_SPEC,
   },
   {
     name: 'sweep-decides-by-date',

@@ -184,6 +184,7 @@ async function markAndCopy(backup: Backup, run: CheckedRun, sinceMs: number | nu
       ...(run.damagedFolders.length > 0 && { damagedFolders: [...run.damagedFolders] }),
       ...(marked.some(({ hasUpdates }) => hasUpdates) && { hasUpdates: true }),
       ...(marked.some(({ hasUpserts }) => hasUpserts) && { hasUpserts: true }),
+      ...(marked.some(({ hasOverflow }) => hasOverflow) && { hasOverflow: true }),
     };
     await addRecorded(
       { ...run, backup },

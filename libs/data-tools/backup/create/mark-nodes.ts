@@ -12,7 +12,10 @@ import { CommandError } from '@app/terminal';
 import { clockCorrectionMs } from './clock-error.js';
 import type { Responses } from './open-nodes.js';
 
-export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete' | 'hasUpdates' | 'hasUpserts'> {
+export interface MarkedNode extends Pick<
+  MarkAnswer,
+  'segment' | 'directory' | 'isComplete' | 'hasUpdates' | 'hasUpserts' | 'hasOverflow'
+> {
   readonly node: string;
   readonly remote: RemoteNode;
 }

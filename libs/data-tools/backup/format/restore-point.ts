@@ -17,6 +17,8 @@ const ENCRYPTED_FORMAT = 2;
 /** The same two formats for a cluster with field updates. Older releases reject them, and would skip updated rows as damaged. */
 const WITH_UPDATES = { plain: 3, encrypted: 4 } as const;
 const WITH_UPSERTS = { plain: 5, encrypted: 6 } as const;
+/** The same for data format 11. 0.4.0 would miss erasure records, and restore erased users. */
+const WITH_OVERFLOW = { plain: 7, encrypted: 8 } as const;
 
 const name = z.string().regex(ID_PATTERN);
 const chainPart = z.object({
@@ -56,10 +58,11 @@ const application = z.object({
   privacy: z.boolean(),
 });
 const restorePointSchema = z.object({
-  format: z.literal([FORMAT, WITH_UPDATES.plain, WITH_UPSERTS.plain]),
+  format: z.literal([FORMAT, WITH_UPDATES.plain, WITH_UPSERTS.plain, WITH_OVERFLOW.plain]),
   /** Set if the cluster had activated field updates. */
   hasUpdates: z.boolean().optional(),
   hasUpserts: z.boolean().optional(),
+  hasOverflow: z.boolean().optional(),
   clusterId: name,
   release: z.string().nullable(),
   /** `sentAtMs` uses the clock of the host that made the backup, unless the store nodes outvoted it (clock-error.ts). */
@@ -98,7 +101,7 @@ const restorePointSchema = z.object({
 });
 
 const encryptedSchema = z.object({
-  format: z.literal([ENCRYPTED_FORMAT, WITH_UPDATES.encrypted, WITH_UPSERTS.encrypted]),
+  format: z.literal([ENCRYPTED_FORMAT, WITH_UPDATES.encrypted, WITH_UPSERTS.encrypted, WITH_OVERFLOW.encrypted]),
   /** The id of the key. */
   key: z.string(),
   /** Base64. */
@@ -142,8 +145,8 @@ export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCi
   const content: unknown = decoded(file, () => JSON.parse(text));
   const { format } = (content ?? {}) as { format?: unknown };
   const backup = path.dirname(file);
-  if (typeof format === 'number' && format > WITH_UPSERTS.encrypted) {
-    const formats = `format ${format}; this release reads ${WITH_UPSERTS.encrypted}`;
+  if (typeof format === 'number' && format > WITH_OVERFLOW.encrypted) {
+    const formats = `format ${format}; this release reads ${WITH_OVERFLOW.encrypted}`;
     throw new CommandError(`${file} was written by a newer release (${formats}): use that release`);
   }
   if (!encryptedSchema.shape.format.safeParse(format).success) {
@@ -174,13 +177,15 @@ function decoded<T>(file: string, decode: () => T): T {
   }
 }
 
+function formatsOf({ hasOverflow, hasUpserts, hasUpdates }: RestorePoint): Readonly<Record<'plain' | 'encrypted', number>> {
+  if (hasOverflow) return WITH_OVERFLOW;
+  if (hasUpserts) return WITH_UPSERTS;
+  return hasUpdates ? WITH_UPDATES : { plain: FORMAT, encrypted: ENCRYPTED_FORMAT };
+}
+
 /** @param name the file name, to which the ciphertext is bound */
 export function encodeRestorePoint(name: string, point: RestorePoint, cipher: ArchiveCipher | null): string {
-  const formats = point.hasUpserts
-    ? WITH_UPSERTS
-    : point.hasUpdates
-      ? WITH_UPDATES
-      : { plain: FORMAT, encrypted: ENCRYPTED_FORMAT };
+  const formats = formatsOf(point);
   if (cipher === null) return textOf({ ...point, format: formats.plain });
   const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(point)));
   return textOf({ format: formats.encrypted, key: cipher.id, moment: encrypted.toString('base64') });

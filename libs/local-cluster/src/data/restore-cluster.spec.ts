@@ -253,8 +253,8 @@ describe('a restore', () => {
     const cluster = await openDataDirectory({ path: inScratch('cluster'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false });
     await expect(open('old', inScratch('cluster'))).rejects.toThrow('is not a backup (it contains admin.token)');
     cluster.release();
-    fs.writeFileSync(inScratch('backup', 'moment-000003.json'), '{"format": 7}');
-    await expect(restore()).rejects.toThrow('was written by a newer release (format 7; this release reads 6)');
+    fs.writeFileSync(inScratch('backup', 'moment-000003.json'), '{"format": 9}');
+    await expect(restore()).rejects.toThrow('was written by a newer release (format 9; this release reads 8)');
     fs.writeFileSync(inScratch('backup', 'moment-000003.json'), '{"format": 1, "clusterId": "../x"}');
     await expect(restore()).rejects.toThrow('moment-000003.json is damaged: clusterId');
   });

@@ -7,6 +7,7 @@ import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { RowStore } from '../node/rows/row-store.js';
 import { type DirectoryOwner, IDENTITY_FILE, storeIdOf } from '../node/storage/data-directory.js';
+import { rowsIn } from '../node/walk/rows-in.js';
 import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
 import { LOCK_FILE } from './directory-lock.js';
 import { openLmdbEngine } from './lmdb-engine.js';
@@ -23,7 +24,7 @@ export async function readStoppedNode<T>(
   directory: string,
   owner: DirectoryOwner,
   schema: TableSchema,
-  read: (rows: { items(key: RowKey): readonly Item[] }) => T,
+  read: (rows: { rowsOf(table: string, prefix: string): Iterable<RowKey>; items(key: RowKey): readonly Item[] }) => T,
 ): Promise<T> {
   const storeId = storeIdOf(JSON.parse(readFileSync(path.join(directory, IDENTITY_FILE), 'utf8')) as DirectoryOwner);
   const copy = mkdtempSync(path.join(tmpdir(), 'triptych-node-'));
@@ -45,7 +46,7 @@ export async function readStoppedNode<T>(
         assert(key.table === schema.name, 'only one table was recovered');
         return store.page(key, Infinity).items;
       };
-      return read({ items });
+      return read({ rowsOf: (table, prefix) => rowsIn(engine, table, prefix), items });
     } finally {
       await new Promise<void>((resolve, reject) => engine.close((error) => (error === undefined ? resolve() : reject(error))));
     }

@@ -59,6 +59,11 @@ export class StoreController {
     return this.messages.journal(request, call, peer);
   }
 
+  @MessagePattern(PATTERNS.activateOverflow)
+  activateOverflow(@Payload() request: unknown, @Ctx() { call, peer }: WireContext): Observable<object> {
+    return this.messages.activateOverflow(request, call, peer);
+  }
+
   @MessagePattern(PATTERNS.declareIndex)
   declareIndex(@Payload() request: IndexRequest, @Ctx() { call, peer }: WireContext): Observable<IndexReply> {
     return this.messages.declareIndex(request, call, peer);

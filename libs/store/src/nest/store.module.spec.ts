@@ -108,6 +108,7 @@ describe('every message', () => {
     get: { ...KEY, items: [item] },
     watch: KEY,
     count: { table: KEY.table, item },
+    activateOverflow: {},
     declareIndex: { table: 'user-sets', list: 'wishes' },
     owners: { table: 'user-sets', list: 'wishes', item, limit: 1, epoch: 1 },
     journal: { table: KEY.table, suffix: '', follower: 'sql', parts: [] },
@@ -178,7 +179,7 @@ describe('every message', () => {
     await firstValueFrom(send('count', application(KEY.table)));
     expect(await outcomesFor(application(KEY.table, 'wishes'))).toEqual({
       ...all('TOO_MANY_REQUESTS'),
-      ...all('ACCESS_DENIED', ['scan', 'restore', 'backup', 'peer', 'region']),
+      ...all('ACCESS_DENIED', ['scan', 'activateOverflow', 'restore', 'backup', 'peer', 'region']),
       ...all('served', ['ring', 'wait']),
     });
   });

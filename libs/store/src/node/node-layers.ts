@@ -14,7 +14,9 @@ import {
   FORMAT_9_FEATURE,
   indexesIn,
   isTableInUse,
+  OVERFLOW_FEATURE,
   UPDATES_FEATURE,
+  UPSERTS_FEATURE,
 } from '../core/membership/features.js';
 import { regionTagOf } from '../core/regions/region-tag.js';
 import { RowHasher } from '../core/row/row-header.js';
@@ -134,8 +136,8 @@ interface MembershipLayer extends BaseLayer {
   readonly indexes: IndexedLists;
   /** Returns whether a known table is active. If the table is inactive and activates on first use, starts its activation. */
   readonly requestTable: (table: string) => boolean;
-  /** Returns whether one of the DELTA_FEATURES is active. If not, starts its activation. */
-  readonly requestUpdates: (feature: string) => boolean;
+  /** Returns whether one of the ROW_FEATURES is active. If not, starts its activation. */
+  readonly requestFeature: (feature: string) => boolean;
 }
 
 export function membershipLayer(below: BaseLayer): MembershipLayer {
@@ -162,6 +164,7 @@ export function membershipLayer(below: BaseLayer): MembershipLayer {
     seeds: options.seeds ?? [],
     features: featuresKnown([...tables.values()]),
     onDemand: featuresOnDemand([...tables.values()]),
+    isWithheld: (feature) => feature === OVERFLOW_FEATURE && options.hasEarlierCallers?.() === true,
     send: calls.sendUnfenced,
     isDown: upcalls.isDown,
     isDirectoryKnown: upcalls.isDirectoryKnown,
@@ -179,12 +182,12 @@ export function membershipLayer(below: BaseLayer): MembershipLayer {
     if (tables.get(table)!.activatedByUse === true) members.demandFeatures();
     return false;
   };
-  const requestUpdates = (feature: string): boolean => {
+  const requestFeature = (feature: string): boolean => {
     if (members.membership?.features?.includes(feature) === true) return true;
-    members.demandFeatures([UPDATES_FEATURE, feature]);
+    members.demandFeatures(feature === UPSERTS_FEATURE ? [UPDATES_FEATURE, feature] : [feature]);
     return false;
   };
-  return { ...below, members, inactiveTables, indexes, requestTable, requestUpdates };
+  return { ...below, members, inactiveTables, indexes, requestTable, requestFeature };
 }
 
 /** This node's rows, their hash tree and counts, and the rebuilding of damaged rows. */
@@ -472,7 +475,7 @@ interface RequestLayer extends RepairLayer {
 }
 
 export function requestLayer(below: RepairLayer): RequestLayer {
-  const { options, upcalls, containment, tables, hasTable, hlc, latencies, calls, members, requestTable, requestUpdates } = below;
+  const { options, upcalls, containment, tables, hasTable, hlc, latencies, calls, members, requestTable, requestFeature } = below;
   const { rows, minter, admission, rebuild, rowPorts, detector, snitch, isDown, slotSync, witness, handoff } = below;
   const { operations, votes } = below;
   const { view, clock, random } = options;
@@ -509,7 +512,7 @@ export function requestLayer(below: RepairLayer): RequestLayer {
     },
     tables,
     requestTable,
-    requestUpdates,
+    requestFeature,
     detector,
     storeHints,
     confirmations,
@@ -546,7 +549,7 @@ export interface OutboundLayer extends RequestLayer {
 export type ListRows = (request: ListRequest, context: CallContext) => Observable<ListReply>;
 
 export function outboundLayer(below: RequestLayer, list: ListRows): OutboundLayer {
-  const { options, containment, operations, tables, hlc, calls, members, requestTable, requestUpdates } = below;
+  const { options, containment, operations, tables, hlc, calls, members, requestTable, requestFeature } = below;
   const { rows, admission, roundTimes, rebuild, summary, rowPorts, isDown, slotSync, witness, coordinator } = below;
   const { view, engine, clock, random } = options;
   const regions = new RegionParts({
@@ -559,7 +562,7 @@ export function outboundLayer(below: RequestLayer, list: ListRows): OutboundLaye
     isDown,
     tables,
     requestTable,
-    requestUpdates,
+    requestFeature,
     tree: summary.tree,
     members,
     commitShipped: (write, context) => operations.run((call) => coordinator.commits.commitShipped(write, context, call)),

@@ -6,7 +6,7 @@
  * cycles, but would hide who reacts to a change, and in which order.
  */
 import type { NodeId } from '@app/contracts';
-import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../core/membership/features.js';
+import { OVERFLOW_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE } from '../core/membership/features.js';
 import { rowsIn } from './walk/rows-in.js';
 import { isEmpty } from './rows/row-store.js';
 import type { StoreNodeOptions } from './store-node-options.js';
@@ -115,7 +115,8 @@ export function startParts(options: StoreNodeOptions, list: ListRows): NodeParts
 function activateStoredFeatures(parts: NodeParts): void {
   const { recovery } = parts.options;
   for (const table of parts.inactiveTables) if (hasRows(parts, table)) parts.requestTable(table);
-  if (recovery?.hasUpdates === true) parts.requestUpdates(recovery.hasUpserts ? UPSERTS_FEATURE : UPDATES_FEATURE);
+  if (recovery?.hasUpdates === true) parts.requestFeature(recovery.hasUpserts ? UPSERTS_FEATURE : UPDATES_FEATURE);
+  if (recovery?.hasOverflow === true) parts.requestFeature(OVERFLOW_FEATURE);
 }
 
 export const hasRows = ({ options }: NodeParts, table: string): boolean => rowsIn(options.engine, table).next().done !== true;

@@ -34,6 +34,8 @@ export interface StoreNodeOptions {
   readonly tables: readonly TableSchema[];
   /** Default: none. @internal */
   readonly systemRows?: readonly SystemRows[] | undefined;
+  /** Returns whether a process of 0.4.0 is connected to this node. Default: never. @internal */
+  readonly hasEarlierCallers?: () => boolean;
   readonly hedgeBudget?: TokenBucketPolicy;
   readonly failureDetector?: FailureDetectorSettings;
   readonly hints?: HintSettings;
@@ -46,7 +48,7 @@ export interface StoreNodeOptions {
   /** The state of the data directory when it was opened. Default: a new directory. */
   readonly recovery?: Pick<
     Recovery,
-    'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts'
+    'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts' | 'hasOverflow'
   >;
   /** Without it, slots whose replicas have all lost their disks are served empty. @internal */
   readonly directoryMemory?: DirectoryMemory | undefined;

@@ -53,6 +53,7 @@ import type { StoreNodeStats } from './store-node-stats.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import type { RegionParts } from './regions/region-parts.js';
 import type { ChangeAnswer } from './membership/member-changes.js';
+import { activateOverflow } from './membership/activate-overflow.js';
 import { declareIndex, withoutIndex } from './owners/declare-index.js';
 import { listOwners } from './owners/list-owners.js';
 import { heldRow } from './rows/held-row.js';
@@ -245,6 +246,10 @@ export class StoreNode {
 
   /** Emits a page of local rows, which it reads in the background. Fails with STORE_NOT_SYNCED if a slot may be missing rows. */
   scan = (request: ScanRequest): Observable<ScanReply> => invalid(request, checkScan) ?? this.#parts.listings.scan(request);
+
+  /** See activate-overflow.ts. @internal */
+  activateOverflow = (by: string): Observable<object> =>
+    activateOverflow(this.members, this.regions.links, by, this.options.clock.wallMs());
 
   /** Makes the cluster index a list. Fails with INDEX_NOT_READY if the members cannot agree on that yet. @internal */
   declareIndex = (request: IndexRequest, by: string): Observable<IndexReply> =>

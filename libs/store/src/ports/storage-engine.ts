@@ -191,4 +191,6 @@ export interface Recovery {
   readonly hasUpdates?: boolean;
   /** True if it also allows upserts. */
   readonly hasUpserts?: boolean;
+  /** True if it also allows the overflow rows of erasure records. */
+  readonly hasOverflow?: boolean;
 }

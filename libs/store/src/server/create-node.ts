@@ -245,6 +245,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     directoryMemory: options.directoryMemory,
     tables,
     systemRows: options.systemRows,
+    hasEarlierCallers: () => server.callers().some(({ isEarlier }) => isEarlier),
   };
   let node: StoreNode;
   try {
@@ -365,6 +366,7 @@ const closed = (engine: StorageEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.close((error) => (error === undefined ? resolve() : reject(error))));
 
 const CHANGES_STATE: ReadonlySet<string> = new Set([
+  PATTERNS.activateOverflow,
   PATTERNS.commit,
   PATTERNS.commitAll,
   PATTERNS.declareIndex,

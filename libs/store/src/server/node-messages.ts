@@ -45,6 +45,7 @@ import type { ServedBackups } from '../adapters/served-backups.js';
 import type { NodeRestoreState } from '../core/backup/restore-messages.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import { checkIndex, checkJournal, checkOwners } from '../node/input/client-requests.js';
+import { checkEarlierCaller } from '../node/membership/activate-overflow.js';
 import { tableUnknown } from '../node/rows/row-records.js';
 import type { Demand } from '../node/rows/row-watch.js';
 import { trustedCaller } from '../node/rows/waiting-calls.js';
@@ -86,6 +87,7 @@ export class NodeMessages {
       const [pattern, respond] = [PATTERNS[name], this[name].bind(this) as WireHandler<never>];
       const handler: WireHandler<never> = (payload, context, peer, demand) => {
         checkRole(pattern, peer, payload, systemRowOf);
+        if (peer.isEarlier) checkEarlierCaller(this.node.members);
         return respond(payload, context, peer, demand);
       };
       server.handle(pattern, handler, HOT_ENCODERS[name]);
@@ -174,6 +176,10 @@ export class NodeMessages {
   scan(request: ScanRequest): Observable<ScanReply> {
     this.#checkTable(request);
     return this.node.scan(request);
+  }
+
+  activateOverflow(_request: unknown, _context: CallContext, peer: Peer): Observable<object> {
+    return this.node.activateOverflow(peer.name);
   }
 
   restore(request: unknown): Observable<NodeRestoreState | null> {

@@ -89,6 +89,8 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
       return of(node.count(payload as CountRequest));
     case PATTERNS.scan:
       return node.scan(payload as ScanRequest);
+    case PATTERNS.activateOverflow:
+      return node.activateOverflow('test');
     case PATTERNS.declareIndex:
       return node.declareIndex(payload as IndexRequest, 'test');
     case PATTERNS.owners:

@@ -181,6 +181,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     [PATTERNS.scan]: [
       { table: key.table, fromSlot: 0, toSlot: SLOT_COUNT, limit: 10, epoch: follows.epoch, ...maybe({ after: key }) },
     ],
+    [PATTERNS.activateOverflow]: [{}],
     [PATTERNS.declareIndex]: [{ table: 'user-maps', list: 'cart' }],
     [PATTERNS.owners]: [
       { table: 'user-maps', list: 'cart', item, limit: 10, epoch: follows.epoch, ...maybe({ after: key.row }) },

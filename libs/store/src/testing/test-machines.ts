@@ -66,6 +66,7 @@ type NodeSettings = Pick<
   Partial<StoreNodeOptions>,
   | 'antiEntropy'
   | 'failureDetector'
+  | 'hasEarlierCallers'
   | 'hedgeBudget'
   | 'hints'
   | 'inlineRowBytes'

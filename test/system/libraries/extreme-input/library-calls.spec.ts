@@ -201,6 +201,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         ...inContext({ commit: { ...key, ...options, delta }, commitAll: { ...key, deltas: [delta] } }),
         ...{ scan: [{ table: key.table, fromSlot: 0, toSlot: 1, limit: 1, after: key }], hasTable: [key.table] },
         ...{ systemRowOf: [key], heldRow: [key], acceptRow: [key, () => {}] },
+        ...without('activateOverflow'), // It takes no request.
         // extreme-messages.spec.ts covers these.
         ...without('peer', 'region', 'restore', 'ring', 'journal', 'wait'),
         // These are the controls of the process that embeds the node.

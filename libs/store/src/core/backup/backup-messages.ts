@@ -73,6 +73,8 @@ export interface MarkAnswer extends NodeBackupState {
   readonly hasUpdates?: true;
   /** Set if it has also activated upserts. */
   readonly hasUpserts?: true;
+  /** Set if it has activated data format 11. */
+  readonly hasOverflow?: true;
   /** File name of the segment that contains the mark. */
   readonly segment: string;
   /** Identifies the data directory. It changes when the disk is lost or replaced, and the log then starts from scratch. */

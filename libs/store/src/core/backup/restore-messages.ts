@@ -29,7 +29,7 @@ export interface RecordPart extends RowKey {
 }
 
 export type RestoreRequest =
-  /** `activate` names tables, and may name DELTA_FEATURES, which older releases reject as unknown tables. */
+  /** `activate` names tables, and may name ROW_FEATURES, which older releases reject as unknown tables. */
   | { readonly kind: 'inspect'; readonly activate: readonly string[] }
   /** Fails with STORE_EPOCH_OLD unless `epochMark` is the one that `inspect` currently reports. */
   | { readonly kind: 'merge'; readonly epochMark: number; readonly parts: readonly RowPart[] };

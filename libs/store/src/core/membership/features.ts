@@ -29,6 +29,9 @@ export const FORMAT_9_FEATURE = 'data format 9';
 /** Data format 10: the indexes of owners (node/owners). Activated only by the first index. */
 export const INDEXES_FEATURE = 'data format 10';
 
+/** Data format 11: the overflow rows of erasure records (activate-overflow.ts). Activated only by the first record in one. */
+export const OVERFLOW_FEATURE = 'data format 11';
+
 const INDEX_PREFIX = 'index ';
 
 /** The membership lists each index as a feature. Unlike the others, such a feature can end. */
@@ -41,7 +44,10 @@ export const indexesIn = (features: readonly string[] = []): string[] =>
 export const supportNeededFor = (feature: string): string => (feature.startsWith(INDEX_PREFIX) ? INDEXES_FEATURE : feature);
 
 /** The features that add a kind of delta. */
-export const DELTA_FEATURES: readonly string[] = [UPDATES_FEATURE, UPSERTS_FEATURE];
+const DELTA_FEATURES: readonly string[] = [UPDATES_FEATURE, UPSERTS_FEATURE];
+
+/** The features that stored rows can need. A restore of such rows activates them, and so does their use in a linked region. */
+export const ROW_FEATURES: readonly string[] = [...DELTA_FEATURES, OVERFLOW_FEATURE];
 
 /** Returns the feature that a cluster must activate before it stores the delta, or null if there is none. */
 export const featureOf = (delta: Delta): string | null =>
@@ -63,6 +69,7 @@ export const tableFeature = (table: string): string => `table ${table}`;
 export function featuresKnown(tables: readonly TableNames[]): readonly string[] {
   return [
     ...OWN_FEATURES,
+    OVERFLOW_FEATURE,
     ...(tables.some(({ updatable }) => updatable === true) ? DELTA_FEATURES : []),
     ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name)),
   ].sort();

@@ -5,7 +5,7 @@
 import { defer, forkJoin, map, Observable, of } from 'rxjs';
 import { type RingReply } from '@app/contracts';
 import { type RecordPart, type RestoreRequest, type NodeRestoreState } from '../../core/backup/restore-messages.js';
-import { DELTA_FEATURES } from '../../core/membership/features.js';
+import { OVERFLOW_FEATURE, ROW_FEATURES } from '../../core/membership/features.js';
 import { RowNames } from '../../core/row/row-names.js';
 import { hasRows, type NodeParts } from '../node-parts.js';
 import { notSynced, tableUnknown } from '../rows/row-records.js';
@@ -52,10 +52,10 @@ function takeRecords(node: NodeParts, parts: readonly RecordPart[], epochMark: n
 }
 
 function inspect(node: NodeParts, ring: RingReply, activate: readonly string[]): NodeRestoreState {
-  const unknown = activate.find((name) => !DELTA_FEATURES.includes(name) && !node.hasTable(name));
+  const unknown = activate.find((name) => !ROW_FEATURES.includes(name) && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
   const inactive = activate.filter(
-    (name) => !(DELTA_FEATURES.includes(name) ? node.requestUpdates(name) : node.requestTable(name)),
+    (name) => !(ROW_FEATURES.includes(name) ? node.requestFeature(name) : node.requestTable(name)),
   );
   return {
     notReadyReason: notReadyReason(node, inactive),
@@ -76,5 +76,6 @@ function notReadyReason({ members, witness }: NodeParts, inactive: readonly stri
   if (phase === 'joint') return 'a membership change is in progress';
   const [name] = inactive;
   if (name === undefined) return null;
-  return DELTA_FEATURES.includes(name) ? `${name} are not active yet` : `the table ${name} is not active yet`;
+  if (name === OVERFLOW_FEATURE) return `${name} is not active yet`;
+  return ROW_FEATURES.includes(name) ? `${name} are not active yet` : `the table ${name} is not active yet`;
 }

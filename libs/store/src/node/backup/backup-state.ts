@@ -4,7 +4,7 @@
  */
 import type { NodeBackupState, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
-import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
+import { OVERFLOW_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ringOf } from '../membership/cluster-view.js';
 import type { StoreNode } from '../store-node.js';
@@ -45,7 +45,12 @@ export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (ans
     const isComplete = before.isComplete && after.isComplete && before.epoch === after.epoch;
     const hasUpdates = node.members.membership?.features?.includes(UPDATES_FEATURE) === true;
     const hasUpserts = node.members.membership?.features?.includes(UPSERTS_FEATURE) === true;
-    const features = { ...(hasUpdates && { hasUpdates }), ...(hasUpserts && { hasUpserts }) };
+    const hasOverflow = node.members.membership?.features?.includes(OVERFLOW_FEATURE) === true;
+    const features = {
+      ...(hasUpdates && { hasUpdates }),
+      ...(hasUpserts && { hasUpserts }),
+      ...(hasOverflow && { hasOverflow }),
+    };
     settled({ ...after, ...features, isComplete, segment, directory: node.stats().witness.directory.id });
   });
 }

@@ -4,7 +4,7 @@
  * so both are written sequentially, and nothing passes through a log.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
-import { UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
+import { OVERFLOW_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
 import { encodeFileHeader, encodeFrame, GroupWriter, unseal } from '../../core/codec/log-record.js';
 import { rowOfRecordKey } from '../../core/row/row-keys.js';
 import { rowOfTokenIndexKey } from '../../core/row/token-index.js';
@@ -13,6 +13,7 @@ import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
 import { checkpointName } from '../storage/checkpoints.js';
 import {
+  FORMAT_WITH_OVERFLOW,
   FORMAT_WITH_UPDATES,
   FORMAT_WITH_UPSERTS,
   markCleanStop,
@@ -90,7 +91,8 @@ class DirectoryWriter {
   ) {
     this.#disk = disk;
     openDirectory(disk, owner, false);
-    if (options.features?.includes(UPSERTS_FEATURE)) raiseFormat(disk, FORMAT_WITH_UPSERTS);
+    if (options.features?.includes(OVERFLOW_FEATURE)) raiseFormat(disk, FORMAT_WITH_OVERFLOW);
+    else if (options.features?.includes(UPSERTS_FEATURE)) raiseFormat(disk, FORMAT_WITH_UPSERTS);
     else if (options.features?.includes(UPDATES_FEATURE)) raiseFormat(disk, FORMAT_WITH_UPDATES);
     this.#table = tables.create();
     this.#append([encodeFileHeader('checkpoint', LSN)]);

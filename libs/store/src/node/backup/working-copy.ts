@@ -10,11 +10,11 @@
  * Replicas are nearly always equal, so most rows need no merge. The first replica of a single-record row is copied, and the others
  * are only compared with it (row-copy.ts).
  */
-import { TriptychError, type RowKey } from '@app/contracts';
+import { isOverflowRow, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import { seal, unseal } from '../../core/codec/log-record.js';
 import { decodeHint, hintRange } from '../../core/hints/hint-record.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
-import { featureOf } from '../../core/membership/features.js';
+import { featureOf, OVERFLOW_FEATURE } from '../../core/membership/features.js';
 import { decodeDelta } from '../../core/row/delta.js';
 import { decodeHeader, EMPTY_HEADER, type RowHasher } from '../../core/row/row-header.js';
 import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
@@ -157,6 +157,7 @@ export class WorkingCopy {
         if (++count % RECORDS_PER_ITERATION === 0) yield;
       }
     }
+    if (rowsIn(this.reader, SYSTEM_TABLE).some(isOverflowRow)) features.add(OVERFLOW_FEATURE);
     return [...features].filter((feature) => feature !== null);
   }
 

@@ -35,6 +35,8 @@ export interface ClusterMembersPorts {
   readonly features?: readonly string[];
   /** The features that are activated only after `demandFeatures`. */
   readonly onDemand?: readonly string[];
+  /** Returns whether this node must keep a supported feature from being activated for now. */
+  readonly isWithheld?: (feature: string) => boolean;
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly isDirectoryKnown: () => boolean;
@@ -83,6 +85,7 @@ export class ClusterMembers {
       seeds,
       features = [],
       onDemand = [],
+      isWithheld = () => false,
       isDown,
       isDirectoryKnown,
       connectTo,
@@ -117,7 +120,7 @@ export class ClusterMembers {
     }
     const keeper = this.#keeper;
     const shared = { self, clock, random, keeper, ask: this.#ask };
-    this.#gossip = new Gossip({ ...shared, seeds, features });
+    this.#gossip = new Gossip({ ...shared, seeds, features, isWithheld });
     const gossip = this.#gossip;
     this.#agreement = new EpochAgreement({ ...shared, onAdoptedBy: (node, epoch) => gossip.markAdopted(node, epoch) });
     this.#changes = new MemberChanges({
@@ -132,7 +135,15 @@ export class ClusterMembers {
       syncProgress,
       findLacking: (feature, settle) => this.findLacking(feature, settle),
     });
-    this.#activation = new FeatureActivation({ ...shared, features, onDemand, agreement: this.#agreement, gossip, isDown });
+    this.#activation = new FeatureActivation({
+      ...shared,
+      features,
+      onDemand,
+      isWithheld,
+      agreement: this.#agreement,
+      gossip,
+      isDown,
+    });
   }
 
   /** @param features defaults to those in `onDemand` */

@@ -26,6 +26,7 @@ import {
 import {
   FORMAT_9_FEATURE,
   INDEXES_FEATURE,
+  OVERFLOW_FEATURE,
   supportNeededFor,
   UPDATES_FEATURE,
   UPSERTS_FEATURE,
@@ -39,6 +40,7 @@ import { isPreferredFounding } from './preferred-founding.js';
 import {
   FORMAT_WITH_FEATURES,
   FORMAT_WITH_INDEXES,
+  FORMAT_WITH_OVERFLOW,
   FORMAT_WITH_REGIONS,
   FORMAT_WITH_UPDATES,
   FORMAT_WITH_UPSERTS,
@@ -253,6 +255,7 @@ export class EpochKeeper {
 }
 
 function formatFor({ features, regions }: Membership): number {
+  if (features?.includes(OVERFLOW_FEATURE) === true) return FORMAT_WITH_OVERFLOW;
   if (features?.includes(INDEXES_FEATURE) === true) return FORMAT_WITH_INDEXES;
   if (features?.includes(FORMAT_9_FEATURE) === true) return FORMAT_WITH_VOTES;
   if (features?.includes(UPSERTS_FEATURE) === true) return FORMAT_WITH_UPSERTS;

@@ -11,7 +11,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
-import { DELTA_FEATURES, OWN_FEATURES, UPDATES_FEATURE } from '../../core/membership/features.js';
+import { ROW_FEATURES, OWN_FEATURES, UPDATES_FEATURE } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -26,6 +26,8 @@ export interface FeatureActivationPorts extends Omit<EpochAgreementPorts, 'onAdo
   readonly features: readonly string[];
   /** The supported features that are activated only after `demand`. */
   readonly onDemand: readonly string[];
+  /** Returns whether this node acts for now as if it lacked a feature. */
+  readonly isWithheld: (feature: string) => boolean;
 }
 
 export interface FeatureStatus {
@@ -119,7 +121,7 @@ export class FeatureActivation {
 
   get #wanted(): readonly string[] {
     const { features, onDemand } = this.ports;
-    const isOptional = (feature: string): boolean => DELTA_FEATURES.includes(feature) || onDemand.includes(feature);
+    const isOptional = (feature: string): boolean => ROW_FEATURES.includes(feature) || onDemand.includes(feature);
     return features.filter((feature) => !OWN_FEATURES.includes(feature) && (this.#demanded.has(feature) || !isOptional(feature)));
   }
 
@@ -154,10 +156,10 @@ export class FeatureActivation {
   }
 
   #proposeKnown(known: KnownEpoch, waiting: readonly string[]): void {
-    const { self, clock, agreement, gossip } = this.ports;
+    const { self, clock, agreement, gossip, isWithheld } = this.ports;
     const others = allMembers(known.membership).flatMap(({ node }) => (node === self ? [] : [node]));
     const hasRefused = (feature: string): boolean =>
-      others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
+      isWithheld(feature) || others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
     // Do not poll for a feature that a member is known to lack. Gossip will report when that member is upgraded.
     const possible = waiting.filter((feature) => !hasRefused(feature));
     if (possible.length === 0) return;
@@ -185,8 +187,8 @@ export class FeatureActivation {
   }
 
   #lacking({ membership }: KnownEpoch, feature: string): NodeId[] {
-    const { self, gossip, isDown } = this.ports;
+    const { self, gossip, isDown, isWithheld } = this.ports;
     const knows = (node: NodeId): boolean => !isDown(node) && gossip.reportOf(node)?.features.includes(feature) === true;
-    return allMembers(membership).flatMap(({ node }) => (node === self || knows(node) ? [] : [node]));
+    return allMembers(membership).flatMap(({ node }) => ((node === self ? !isWithheld(feature) : knows(node)) ? [] : [node]));
   }
 }

@@ -22,6 +22,8 @@ export interface GossipPorts extends Omit<EpochAgreementPorts, 'keeper' | 'onAdo
   readonly seeds: readonly NodeId[];
   /** The features that this node supports (features.ts). */
   readonly features?: readonly string[];
+  /** Returns whether this node must not offer a feature for now. */
+  readonly isWithheld?: (feature: string) => boolean;
 }
 
 /** The state that a node last reported. */
@@ -155,8 +157,11 @@ export class Gossip {
       self,
       keeper: { known, vote },
       features = [],
+      isWithheld,
     } = this.ports;
-    const offered = features.filter((feature) => known?.membership.features?.includes(feature) !== true);
+    const offered = features.filter(
+      (feature) => known?.membership.features?.includes(feature) !== true && !isWithheld?.(feature),
+    );
     const offer = offered.length === 0 ? {} : { offer: { from: self, features: offered } };
     if (known === null) return { epoch: 0, hash: '', adopted: new Uint8Array(0), hasVoted: false, ...offer };
     const { membership, hash } = known;

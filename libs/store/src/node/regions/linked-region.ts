@@ -7,7 +7,7 @@
 import { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { repeat, type Cancel, type Clock, type Random } from '@app/time';
-import { DELTA_FEATURES, featureOf } from '../../core/membership/features.js';
+import { ROW_FEATURES, featureOf } from '../../core/membership/features.js';
 import type { Contact, RegionLink } from '../../core/membership/membership.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
 import { isJoining } from '../../core/regions/region-change.js';
@@ -40,7 +40,7 @@ export interface RegionRing {
   readonly isJoining: boolean;
   /** Maps each table that the region uses to its schema hash. */
   readonly tables: Readonly<Record<string, string>>;
-  /** Those of DELTA_FEATURES that the region has activated. */
+  /** Those of ROW_FEATURES that the region has activated. */
   readonly features?: readonly string[];
   /** The region's own links. */
   readonly links: readonly RegionLink[];
@@ -226,7 +226,7 @@ export class LinkedRegion {
       replicationFactor,
       isJoining: isJoining({ clusterId: this.clusterId, storeId }, membership),
       tables,
-      features: DELTA_FEATURES.filter((feature) => membership.features?.includes(feature)),
+      features: ROW_FEATURES.filter((feature) => membership.features?.includes(feature)),
       links: regions?.links ?? [],
     };
     this.ports.onRing(this.#ring);

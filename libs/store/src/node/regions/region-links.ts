@@ -19,7 +19,7 @@ export interface RegionLinksPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   /** See `MembershipLayer` in node-layers.ts. */
   readonly requestTable: (table: string) => boolean;
-  readonly requestUpdates: (feature: string) => boolean;
+  readonly requestFeature: (feature: string) => boolean;
 }
 
 export class RegionLinks {
@@ -100,7 +100,7 @@ export class RegionLinks {
   /** A feature that is activated by use may have no clients in this region, so its use in another region activates it too. */
   #ringLearnt({ tables, features = [] }: RegionRing): void {
     for (const table of Object.keys(tables)) this.ports.requestTable(table);
-    for (const feature of features) this.ports.requestUpdates(feature);
+    for (const feature of features) this.ports.requestFeature(feature);
     this.#notify();
   }
 

@@ -35,7 +35,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly minter: DotMinter;
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
-  readonly requestUpdates: (feature: string) => boolean;
+  readonly requestFeature: (feature: string) => boolean;
   readonly inReadOrder: (key: RowKey, others: readonly NodeId[]) => readonly NodeId[];
   readonly sessions: () => ForeignSessions;
   readonly storeAsStandIn: HintedHandoff['storeAsStandIn'];
@@ -64,7 +64,7 @@ export function requireUpdates(ports: CoordinatorPorts, table: string, isUpsert:
   if (schema?.updatable !== true || schema.siblings !== 'latest')
     throw new TriptychError('REQUEST_INVALID', `table ${table} does not support updates`);
   const feature = isUpsert ? UPSERTS_FEATURE : UPDATES_FEATURE;
-  if (ports.requestUpdates(feature)) return;
+  if (ports.requestFeature(feature)) return;
   const message = `${feature} are not active yet: the cluster activates them once every store node is up and supports them`;
   throw new TriptychError('STORE_TABLE_UNKNOWN', message, { table }, { reasonCode: 'table-not-active' });
 }

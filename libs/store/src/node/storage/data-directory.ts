@@ -30,6 +30,8 @@ export const FORMAT_WITH_UPSERTS = 8;
 export const FORMAT_WITH_VOTES = 9;
 /** The format written once a list has been indexed. */
 export const FORMAT_WITH_INDEXES = 10;
+/** The format written once a row of erasure records has overflowed. */
+export const FORMAT_WITH_OVERFLOW = 11;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -62,7 +64,10 @@ export interface TableMark {
   readonly doubt?: string;
 }
 
-export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts'> {
+export interface OpenedDirectory extends Pick<
+  Recovery,
+  'isNew' | 'sameDirectory' | 'wasPeriodic' | 'hasUpdates' | 'hasUpserts' | 'hasOverflow'
+> {
   /** Null if there was no clean-stop marker, or if the directory is a copy. */
   readonly cleanStopLsn: number | null;
   /** Checksum of the stop note, or null. It is valid only together with `cleanStopLsn`. */
@@ -88,8 +93,9 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
     stopNote: found.stopNote ?? null,
     tableMark: found.table,
     // These matter for a restored directory, which has the lowest format that its rows need.
-    hasUpdates: format === FORMAT_WITH_UPDATES || format === FORMAT_WITH_UPSERTS,
-    hasUpserts: format === FORMAT_WITH_UPSERTS,
+    hasUpdates: [FORMAT_WITH_UPDATES, FORMAT_WITH_UPSERTS, FORMAT_WITH_OVERFLOW].includes(format),
+    hasUpserts: [FORMAT_WITH_UPSERTS, FORMAT_WITH_OVERFLOW].includes(format),
+    hasOverflow: format === FORMAT_WITH_OVERFLOW,
   };
 }
 
@@ -137,10 +143,10 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_INDEXES)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_OVERFLOW)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_INDEXES}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_OVERFLOW}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {

@@ -87,7 +87,7 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
   const cutsTail = settings?.cutsTail ?? DEFAULT_SETTINGS.cutsTail;
   const directory = openDirectory(disk, options, cutsTail);
-  const { isNew, sameDirectory, wasPeriodic, hasUpdates, hasUpserts } = directory;
+  const { isNew, sameDirectory, wasPeriodic, hasUpdates, hasUpserts, hasOverflow } = directory;
   const trust = new TableTrust(disk, options.tables, directory, options.clock.wallMs());
   const segments = listSegments(disk);
   const files = { ...options, segments, checkpoints: listCheckpoints(disk), cutsTail: cutsTail || wasPeriodic };
@@ -102,6 +102,7 @@ export function openLogEngine(options: EngineOptions): OpenedEngine {
     wasPeriodic,
     ...(hasUpdates && { hasUpdates }),
     ...(hasUpserts && { hasUpserts }),
+    ...(hasOverflow && { hasOverflow }),
     cleanStop: found.method === 'none' && !isNew,
   };
   const note = consumeStopNote(disk, recovery.cleanStop ? directory.stopNote : null);
