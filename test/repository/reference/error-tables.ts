@@ -26,7 +26,7 @@ function sectionOf(name: ErrorCode): string {
   if (name.startsWith('WIRE_')) return 'Connection errors';
   if (name.startsWith('SERVICE_')) return 'Service errors';
   if (ERRORS[name].about === 'request') return 'Invalid requests';
-  return /^(STORE|WATCH)_/.test(name) ? 'Store errors' : 'Gateway errors';
+  return /^(STORE|WATCH|INDEX)_/.test(name) ? 'Store errors' : 'Gateway errors';
 }
 
 function cellsOf(entry: ts.ObjectLiteralElementLike): string[] {
