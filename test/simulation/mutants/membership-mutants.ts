@@ -25,8 +25,8 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     name: 'older-release-enters-an-epoch-it-does-not-understand',
     breaks: 'M29: a node without a feature neither repairs nor serves rows where it is used',
     file: 'libs/store/src/node/membership/epoch-keeper.ts',
-    find: 'return features.filter((feature) => this.ports.features?.includes(feature) !== true);',
-    replace: 'return features.filter((feature) => this.ports.features?.includes(feature) !== true && feature === undefined);',
+    find: 'includes(supportNeededFor(feature)) !== true',
+    replace: 'includes(supportNeededFor(feature)) !== true && feature === undefined',
     foundBy: ACTIVATION_SPEC,
   },
   {

@@ -22,8 +22,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: 'votes-while-unsynced',
     breaks: 'F9: an unsynced replica has no vote',
     file: 'libs/store/src/node/repair/slot-sync.ts',
-    find: '    if (this.#unsyncedCount === 0) return true;\n    const slot',
-    replace: '    if (this.#unsyncedCount >= 0) return true;\n    const slot',
+    find: '    if (this.#unsyncedCount === 0) return true;\n    return this.#votesWith',
+    replace: '    if (this.#unsyncedCount >= 0) return true;\n    return this.#votesWith',
     foundBy: 'libs/store/src/node/repair/slot-sync.spec.ts',
   },
   {
