@@ -42,6 +42,7 @@ for (const afterMs of [0, 15]) {
     },
     {
       notKept: {
+        'indexes owners': 'these replicas have no index; see list-store-over-cluster.spec.ts',
         'writes batches': 'the client must decode real deltas; see list-store-over-cluster.spec.ts',
         'decides conditions': 'these replicas respond as 0.4.0 does',
       },

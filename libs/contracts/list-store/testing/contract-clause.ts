@@ -24,6 +24,8 @@ export type OptionalPromise =
   | 'checks conditions'
   /** A conditional write whose reply was lost never follows a later one, and its retry reports its outcome. */
   | 'decides conditions'
+  /** The harness can run the calls of `ownerIndex`. */
+  | 'indexes owners'
   /** A watcher receives changes as they happen. */
   | 'watches'
   /** A watcher that reconnects receives only the changes it missed. */

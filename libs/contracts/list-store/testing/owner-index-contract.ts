@@ -43,10 +43,18 @@ function candidates(
 
 export function ownerIndexContract(anyClause: Clause): void {
   const clause = (title: string, test: (list: ListStoreDriver, index: OwnerIndex) => void): void =>
-    anyClause(title, (list) => {
-      list.table = EMMA.table;
-      if (list.ownerIndex !== undefined) test(list, list.ownerIndex);
-    });
+    anyClause(
+      title,
+      (list) => {
+        list.table = EMMA.table;
+        if (list.ownerIndex === undefined) return;
+        // An engine may activate the tables on their first use, and reject that request.
+        list.endingOf(list.page({ limit: 1 }));
+        list.rest();
+        test(list, list.ownerIndex);
+      },
+      'indexes owners',
+    );
   const rows = Array.from('abcdefg', (user) => `${user}:wishes`);
 
   clause('finds once each row that got an item before or after the index was declared, at any page size', (list, index) => {
