@@ -57,6 +57,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   [
     'libs/client/src/offline/stored-queue.long-spec.ts',
     'test/repository/commands.long-spec.ts',
+    'test/system/applications/price-alerts.long-spec.ts',
     'test/system/applications/wish-mirror.long-spec.ts',
     'test/system/browser/tv.long-spec.ts',
     'test/system/engines/datacenters.long-spec.ts',

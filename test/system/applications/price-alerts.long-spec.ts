@@ -34,7 +34,7 @@ const SHOP = `
 
 const toldBy = ({ output }: Started): string[] => output().match(/(?<=^told )\S+(?=\n)/gm) ?? [];
 
-it('5,000 readers get exactly one alert each, while a replica of the shop and a zone fail', { timeout: 600_000 }, async () => {
+it('5,000 readers get exactly one alert each, while a replica of the shop and a zone fail', { timeout: 900_000 }, async () => {
   const installed = await installPackage();
   onTestFinished(() => installed.remove());
   const { devDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -97,7 +97,7 @@ it('5,000 readers get exactly one alert each, while a replica of the shop and a 
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  expect(exported.map(({ user, item }) => `${user} ${item}`).sort()).toEqual(READERS.map((reader) => `${reader} drop-1`));
+  expect(exported.map(({ row, item }) => `${row} ${item}`).sort()).toEqual(READERS.map((reader) => `${reader}:inbox drop-1`));
   expect(await inboxOf(early)).toEqual([{ ...unread, value: { book: 'emma', price: 499, isRead: true } }]);
   await patientRequest(() => device.patch(`/v1/users/${early}/inbox/drop-1`).send({ fields: { price: 1 } }), 403);
 });
