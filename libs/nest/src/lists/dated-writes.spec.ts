@@ -81,6 +81,22 @@ describe.each([{}, { expireAfterMs: 30 * DAY_MS }])('in a list with the limits %
     expect((await firstValueFrom(inbox.all({ user }, AS_SERVICE))).items).toEqual(merged);
   });
 
+  it('the retry of a batch skips the same items, although the list has changed', async () => {
+    const { inbox, fakes, set, dates } = await start(limits);
+    await set('gone', day(-1));
+    const add = [...'abcdefgh'.split(''), 'gone'].map((item) => ({ item, value, date: day(-5) }));
+    fakes.store.loseNextReply(true);
+    const { pending } = await firstValueFrom(inbox.writeAll({ user, add }, AS_SERVICE)).then(
+      () => expect.unreachable(),
+      (error: { pending: PendingBatch }) => error,
+    );
+    await set('a');
+    await firstValueFrom(inbox.remove({ user, item: 'gone' }, AS_SERVICE));
+    const { results } = await firstValueFrom(inbox.writeAll({ user, add, pending }, AS_SERVICE));
+    expect(results.slice(-2)).toMatchObject([{ result: 'added' }, { item: 'gone', result: 'rejected' }]);
+    expect(await dates()).toEqual({ a: day(0), ...Object.fromEntries(add.slice(1, -1).map(({ item }) => [item, day(-5)])) });
+  });
+
   it('a slow clock of the application does not take a date for one in the future', async () => {
     const fakes = new FakeServices(systemClock);
     const slow = Object.assign(Object.create(systemClock), { wallMs: () => Date.now() - DAY_MS });

@@ -85,7 +85,10 @@ export function datingStore(store: RowStore, method: string, { date, upsert, add
   };
 }
 
-/** A retry has the whole request, so the `pending` of the items that were written is wrapped in one for that. */
+/**
+ * A retry has the whole request, so the `pending` of the items that were written is wrapped in one for that. The wrapper begins with
+ * a bit for each add that was skipped, because a retry must pass the same items to the store, however the list has changed since.
+ */
 function writeAllDated(
   store: RowStore,
   request: WriteAllRequest,
@@ -96,10 +99,13 @@ function writeAllDated(
   const { add = [], remove = [] } = request;
   const names = batchItems(request).slice(0, add.length);
   const state = resumedState(request);
-  const pending = state && { requestHash: state.subarray(0, REQUEST_HASH_BYTES), state: state.subarray(REQUEST_HASH_BYTES) };
+  const skipped = Buffer.alloc(Math.ceil(add.length / 8), state);
+  const isSkipped = (at: number): boolean => (skipped[at >> 3]! & (1 << (at % 8))) !== 0;
+  const inner = state?.subarray(skipped.length);
+  const pending = inner && { requestHash: inner.subarray(0, REQUEST_HASH_BYTES), state: inner.subarray(REQUEST_HASH_BYTES) };
   return forkJoin([read(store, request, names, context), time.now()]).pipe(
     concatMap(([{ items, achieved, seen }, nowMs]) => {
-      const isSkipped = (at: number): boolean => isNewer(items[at], datesMs[at]!);
+      if (!pending) for (const at of add.keys()) if (isNewer(items[at], datesMs[at]!)) skipped[at >> 3]! |= 1 << (at % 8);
       const left = add.flatMap((one, at) => (isSkipped(at) ? [] : { ...one, writtenAtMs: Math.min(datesMs[at]!, nowMs) }));
       const written$: Observable<WriteAllReply> =
         left.length + remove.length === 0
@@ -108,9 +114,7 @@ function writeAllDated(
       return written$.pipe(
         map((reply) => {
           const rest = reply.results.values();
-          const added = add.map((_, at) =>
-            isSkipped(at) ? { result: 'present' as const, item: items[at]! } : rest.next().value!,
-          );
+          const added = add.map(({ item }, at) => (isSkipped(at) ? skippedResult(item, items[at]) : rest.next().value!));
           return { ...reply, results: [...added, ...rest] };
         }),
       );
@@ -119,13 +123,19 @@ function writeAllDated(
       // The outcome of an earlier attempt remains unknown, unless the request itself is at fault.
       const open = isUncertainBatch(cause) ? cause.pending : (cause as TriptychError).about !== 'request' && pending;
       if (!open || !(cause instanceof TriptychError)) throw cause;
-      const whole = pendingBatch(request, Buffer.concat([open.requestHash, open.state]));
+      const whole = pendingBatch(request, Buffer.concat([skipped, open.requestHash, open.state]));
       const code = cause.code === 'DEADLINE_EXCEEDED' ? cause.code : 'STORE_WRITE_UNCERTAIN';
       throw new UncertainBatch(code, cause.message, cause.details, whole, (cause as UncertainBatch).seen ?? request.seen, {
         cause,
       });
     }),
   );
+}
+
+function skippedResult(item: string, found: Item | null | undefined): WriteAllReply['results'][number] {
+  if (found) return { result: 'present', item: found };
+  const error = new TriptychError('RETRY_TOKEN_INVALID', `${item} had a later date, and has left the list since`, { item });
+  return { result: 'rejected', error };
 }
 
 /** Reads at a quorum or above, because a single replica may lack the newer item. */
