@@ -95,13 +95,14 @@ it('an erased user is no longer an owner, and no route is generated', async () =
   ).toHaveLength(1);
 });
 
-it('an index is declared in both stores of a migration, again after a failure and every five minutes, until that is denied', async () => {
+it('an index is declared in both stores of a migration, again after a failure and every five minutes, even if denied', async () => {
   const cluster = new SimulatedMigration(1);
   const { migrating: migration, settings } = cluster.gateways[0]!;
   const old = vi.spyOn(cluster.sides.old.store.ownerIndex!, 'declare');
   const next = vi.spyOn(cluster.sides.new.store.ownerIndex!, 'declare');
   next.mockReturnValue(throwError(() => new TriptychError('INDEX_NOT_READY', 'run CREATE INDEX')));
   const warn = vi.fn<Log['warn']>();
+  const info = vi.fn<Log['info']>();
   const lists = [Wishes, defineList('plain', { kind: 'set' })].map((service) => ({ service, routes: false }));
   const builder = Test.createTestingModule({
     imports: [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ListsModule.forFeature(...lists)],
@@ -109,7 +110,7 @@ it('an index is declared in both stores of a migration, again after a failure an
   builder.overrideProvider(StoreConnection).useValue(memoryConnection({ store: migration.store, migration, replacements: {} }));
   builder.overrideProvider(LiveSettings).useValue(settings);
   builder.overrideProvider(CLOCK).useValue(cluster.clock);
-  builder.overrideProvider(LOG).useValue({ info: () => {}, warn });
+  builder.overrideProvider(LOG).useValue({ info, warn });
   const app = await (await builder.compile()).init();
   onTestFinished(() => app.close());
   cluster.clock.advance(20_000);
@@ -120,5 +121,6 @@ it('an index is declared in both stores of a migration, again after a failure an
   expect(next).toHaveBeenCalledOnce();
   old.mockClear().mockReturnValue(throwError(() => new TriptychError('ACCESS_DENIED', 'only a reader')));
   cluster.clock.advance(600_000);
-  expect([old, next, warn].map(({ mock }) => mock.calls.length)).toEqual([1, 3, 1]);
+  expect([old, next, warn].map(({ mock }) => mock.calls.length)).toEqual([2, 3, 1]);
+  expect(info.mock.calls.filter(([, text]) => text?.startsWith('leaving the index'))).toHaveLength(1);
 });

@@ -1,23 +1,21 @@
 /** Adds an index to the membership, or removes it. Each node follows when it adopts the epoch (indexed-lists.ts). */
 import { Observable } from 'rxjs';
-import { type IndexReply, type IndexRequest, TriptychError } from '@app/contracts';
+import type { IndexReply, IndexRequest } from '@app/contracts';
 import { indexesIn, INDEXES_FEATURE, indexFeature } from '../../core/membership/features.js';
 import { type ChangeVerdict, type Membership, rejected, withEntry } from '../../core/membership/membership.js';
 import { indexName } from '../../core/row/owner-entries.js';
 import { activateFeatures } from '../membership/activate-features.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
-import { indexNotReady } from './list-owners.js';
+import { indexLimitProblem, indexNotReady } from './list-owners.js';
 
-/** Each index adds to every copy of the membership. Concurrent declarations can exceed this by a few. */
-const INDEXES_MAX = 200;
 const AGREEMENT_TIMEOUT_MS = 5_000;
 
 /** Emits once a majority has stored the epoch. Unsubscribing does not withdraw the proposal. */
 export function declareIndex(members: ClusterMembers, request: IndexRequest, by: string, atMs: number): Observable<IndexReply> {
   return new Observable((subscriber) => {
     const index = indexName(request);
-    const others = indexesIn(members.membership?.features).filter((name) => name !== index);
-    if (others.length >= INDEXES_MAX) throw new TriptychError('ACCESS_DENIED', `the cluster already has ${INDEXES_MAX} indexes`);
+    const problem = indexLimitProblem(indexesIn(members.membership?.features), index);
+    if (problem !== null) throw indexNotReady(request.list, problem);
     activateFeatures(members, [INDEXES_FEATURE, indexFeature(index)], { by, atMs, timeoutMs: AGREEMENT_TIMEOUT_MS }, (answer) => {
       if (!answer.ok) return subscriber.error(indexNotReady(request.list, answer.reason));
       subscriber.next({ epoch: answer.membership.epoch });

@@ -77,12 +77,11 @@ function checkReady({ indexes, indexUpkeep, members, rowPorts: { view } }: ListO
   const index = indexName(request);
   if (membership === null)
     throw new TriptychError('STORE_NOT_SYNCED', `${self} has not heard of its cluster yet`, { node: self });
-  if (!indexesIn(membership.features).includes(index)) {
+  const declared = indexesIn(membership.features);
+  if (!declared.includes(index)) {
     const lacking = members.lacking(INDEXES_FEATURE);
-    throw indexNotReady(
-      request.list,
-      lacking.length > 0 ? waitingFor(lacking) : 'no application that may write it has declared one',
-    );
+    const problem = lacking.length > 0 ? waitingFor(lacking) : indexLimitProblem(declared, index);
+    throw indexNotReady(request.list, problem ?? 'no application that may write it has declared one');
   }
   if (indexes.stateOf(index)?.phase === 'ready') return;
   const isPaused = indexUpkeep.status().some((status) => status.index === index && status.phase === 'paused');
@@ -91,6 +90,14 @@ function checkReady({ indexes, indexUpkeep, members, rowPorts: { view } }: ListO
     isPaused ? `${self} has paused the build for lack of disk space` : `${self} is still building it`,
   );
 }
+
+/** Each index adds to every copy of the membership. Concurrent declarations can exceed this by a few. */
+const INDEXES_MAX = 200;
+
+export const indexLimitProblem = (declared: readonly string[], index: string): string | null =>
+  declared.length < INDEXES_MAX || declared.includes(index)
+    ? null
+    : `the cluster has reached its limit of ${INDEXES_MAX} indexes`;
 
 export const indexNotReady = (list: string, why: string): TriptychError =>
   new TriptychError('INDEX_NOT_READY', `the index of the list ${list} is not ready: ${why}`, { list });
