@@ -9,7 +9,7 @@ import { readSource, ROOT } from './source-tree.js';
 await requireCurrentBuild('client');
 
 const MAX_BYTES = 14_500;
-const OFFLINE_MAX_BYTES = 33_000;
+const OFFLINE_MAX_BYTES = 33_200;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
@@ -25,7 +25,7 @@ describe('the bundle of the device client', () => {
     expect(platformGlobals(code)).toEqual(['self']);
   });
 
-  it('has a second form with the offline queue, of at most 33 kB, for the same platforms', () => {
+  it('has a second form with the offline queue, of at most 33.2 kB, for the same platforms', () => {
     const offline = readFileSync(path.join(folder, 'offline.js'), 'utf8');
     expect([code, offline].map((each) => each.includes('createOfflineClient'))).toEqual([false, true]);
     expect(gzipSync(offline, { level: 9 }).length).toBeLessThanOrEqual(OFFLINE_MAX_BYTES);

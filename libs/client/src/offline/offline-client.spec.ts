@@ -338,6 +338,21 @@ describe('a later change by another device', () => {
     },
   );
 
+  it('does not cost a removal its retry token, if that removal has no condition', async () => {
+    const { world, tv, reconnect, list } = await offline();
+    await world.settle(Promise.all(['a', 'b', 'c'].map((film) => tv.client.favorites.remove(film))));
+    tv.onWrite = ({ path }) => {
+      world.cluster.hasTags = false;
+      return path.endsWith('/a') ? undefined : 'uncertain';
+    };
+    await reconnect();
+    const sentCount = tv.writes.length;
+    tv.onWrite = () => undefined;
+    await world.advance(20_000);
+    expect(JSON.stringify(tv.writes.slice(sentCount))).toMatch(/retry-\d/);
+    expect([list(), tv.client.queue.status.changes]).toEqual(['', []]);
+  });
+
   it('is still guarded against in the next write, after lost connections have cost one write its condition', async () => {
     const { world, tv, reconnect, list } = await offline();
     await world.settle(Promise.all(['a', 'b'].map((film) => tv.client.favorites.remove(film))));

@@ -140,6 +140,11 @@ export class SendRun {
     if (decision === 'changed' || decision === 'unknown') {
       return this.end([{ entry: first, conflict: conflictOf(decision, false, theirs) }]);
     }
+    // Without a condition, a removal needs its retry token, so the loop must send it on its own.
+    if (isUnordered && !condition) {
+      this.conditionalList = false;
+      return;
+    }
 
     const isRefresh = decision === 'refresh';
     const isLimited = !isPrompt && list.isLimited;
