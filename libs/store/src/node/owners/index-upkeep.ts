@@ -45,6 +45,8 @@ export class IndexUpkeep {
   #isWorking = false;
   #isStopped = false;
   #isSweepDue = false;
+  /** Remains true if the sweep fails, so that the next job repeats it. */
+  #isSweeping = false;
   #cancelStep: Cancel = () => {};
   #cancelSweepTimer: Cancel | null = null;
   readonly #purges: (() => void)[] = [];
@@ -117,10 +119,12 @@ export class IndexUpkeep {
       if (dropping !== undefined) {
         yield* this.#deleteEntries(dropping.name, () => true);
         lists.dropped(dropping.name);
-      } else if (this.#isSweepDue || this.#purges.length > 0) {
+      } else if (this.#isSweepDue || this.#isSweeping || this.#purges.length > 0) {
+        this.#isSweepDue = false;
+        this.#isSweeping = true;
         const purgeCount = this.#purges.length;
         for (const { name } of lists.states) yield* this.#sweep(name, purgeCount > 0);
-        this.#isSweepDue = false;
+        this.#isSweeping = false;
         for (const done of this.#purges.splice(0, purgeCount)) done();
       } else if (building === undefined) break;
       else if (hasRoom()) yield* this.#buildSlice(building);
