@@ -62,6 +62,8 @@ interface Row extends RowResults {
   readonly window: CostWindow;
   waiting: InFlightList<Waiting> | null;
   lastItem: string | undefined;
+  /** Whether its own window or rest has last kept its calls waiting. */
+  isBusy: boolean;
   hotFromIdleMs: number;
   restsUntilIdleMs: number;
   /** The rests since its last call began. */
@@ -79,6 +81,8 @@ export class FairQueue {
   #waitingCost = 0;
   /** Whether rows are waiting for the queue's window or rate, so that a new call must not overtake them. */
   #isBacklogged = false;
+  /** Whether the last round has used up the rate. */
+  #isRateSpent = false;
   #round = 0;
   #nextRoundMs = Infinity;
   /** How far idle time was behind at the last round. */
@@ -111,6 +115,7 @@ export class FairQueue {
       const prepared = call.step === 'commit' ? row.prepared.pop() : undefined;
       if (prepared !== undefined) return this.#begin(call, subscriber, row, nowMs, prepared);
       call.counter.count(nowMs);
+      if (row.waiting === null) row.isBusy = !rowHasRoom;
       if (!rowHasRoom || !hasRoom || row.waiting !== null || this.#isBacklogged)
         return this.#enqueue(call, subscriber, row, nowMs);
       if (this.#waitingCount > 0) this.#lastPassedMs = nowMs;
@@ -156,9 +161,9 @@ export class FairQueue {
 
   #enqueue(call: FairCall<unknown>, subscriber: Subscriber<unknown>, row: Row, nowMs: number): void {
     if (this.#waitingCost >= WAITING_COST_MAX || (row.waiting !== null && this.#waitingCount >= CROWDED))
-      return this.#reject(call, subscriber);
+      return this.#reject(call, subscriber, row);
     const waitMs = Math.min(WAIT_MAX_MS, (call.deadlineMs - nowMs) / 2);
-    const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber));
+    const cancelTimeout = this.clock.after(waitMs, () => this.#reject(call, subscriber, row));
     if (row.waiting === null) {
       row.hotFromIdleMs = this.#idleMs(nowMs) + ROW_WINDOW.periodMs;
       this.#serveAt(nowMs + this.rate.waitMs(nowMs) + 1, nowMs);
@@ -199,15 +204,16 @@ export class FairQueue {
     // The iteration reaches a row again after it has moved to the end.
     for (const row of this.#rotation) {
       if ((this.#isBacklogged = !this.#hasRoom(nowMs))) break;
-      if (this.#holdBack(row, nowMs, isShared)) continue;
+      if ((row.isBusy = this.#holdBack(row, nowMs, isShared))) continue;
       const { call, subscriber, untilMs, leave } = row.waiting!.oldest!;
       leave();
       row.restCount = 0;
       if (this.#rotation.delete(row)) this.#rotation.add(row);
       // After a freeze, this timer can run before the call's timeout does.
-      if (this.clock.monotonicMs() >= untilMs) this.#reject(call, subscriber);
+      if (this.clock.monotonicMs() >= untilMs) this.#reject(call, subscriber, row);
       else this.#begin(call, subscriber, row, nowMs);
     }
+    this.#isRateSpent = this.#isBacklogged && this.rate.waitMs(nowMs) > 0;
     if (this.#rotation.size === 0) return;
     // Reads and writes share the rate. The queue that has just used it lets the other one go first.
     const waitMs = this.rate.waitMs(nowMs);
@@ -228,14 +234,17 @@ export class FairQueue {
     return true;
   }
 
-  #reject({ counter }: FairCall<unknown>, subscriber: Subscriber<unknown>): void {
+  #reject({ counter }: FairCall<unknown>, subscriber: Subscriber<unknown>, row: Row): void {
     counter.rejected++;
-    const { perSecond } = this.rate;
-    const limit = perSecond === Infinity ? '' : `; the application is limited to ${perSecond} calls per second`;
     const { list } = counter;
-    subscriber.error(
-      new TriptychError('TOO_MANY_REQUESTS', `too many calls to ${list} are waiting in the store${limit}`, { list }),
-    );
+    const message = `too many calls to ${list} are waiting in the store${this.#causeOfWait(row)}`;
+    subscriber.error(new TriptychError('TOO_MANY_REQUESTS', message, { list }));
+  }
+
+  #causeOfWait({ isBusy }: Row): string {
+    if (this.#isRateSpent || this.rate.waitMs(this.clock.monotonicMs()) > 0)
+      return `; the application is limited to ${this.rate.perSecond} calls per second`;
+    return isBusy ? "; one owner's list is busy" : '';
   }
 
   #addRow(id: string, nowMs: number): Row {
@@ -252,6 +261,7 @@ export class FairQueue {
       prepared: [],
       lastItem: undefined,
       valuesCost: 0,
+      isBusy: false,
       hotFromIdleMs: 0,
       restsUntilIdleMs: 0,
       restCount: 0,

@@ -7,7 +7,7 @@ const PREPARED_MAX = 64;
 
 /** What the responses of a row's calls leave behind. */
 export interface RowResults {
-  /** The shares of PREPAREs whose COMMIT has not arrived. */
+  /** The shares of PREPAREs whose COMMIT has not arrived. A COMMIT takes the last, so released shares come first. */
   readonly prepared: Share[];
   /** The cost of the values in the last reply, which is assumed for the next one. */
   valuesCost: number;
@@ -70,9 +70,13 @@ export class RunningCall<T> extends Subscriber<T> {
     const { share, step, row } = this;
     this.share = null;
     if (share !== null && step === 'prepare' && (reply as { delta?: unknown }).delta !== null) {
-      if (row.prepared.push(share) > PREPARED_MAX) row.prepared.shift();
-      // A write whose condition is false has no COMMIT, so its share would block the row until it expires.
-      if ((reply as { found?: unknown }).found !== undefined) share.release(this.isBeginning);
+      if ((reply as { found?: unknown }).found === undefined) row.prepared.push(share);
+      else {
+        // A write whose condition is false has no COMMIT, so its share would block the row until it expires.
+        share.release(this.isBeginning);
+        row.prepared.unshift(share);
+      }
+      if (row.prepared.length > PREPARED_MAX) row.prepared.shift();
     } else if (share !== null) {
       if (step === 'read' || step === 'watch') row.valuesCost = costOfValues(reply as object);
       share.release(this.isBeginning);

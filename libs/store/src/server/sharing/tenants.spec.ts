@@ -35,16 +35,17 @@ function scene() {
   const sizes = { bytes: new Map<string, number>(), emptyRows: new Map<string, number>(), isComplete: true };
   const tenants = new Tenants({ clock, admission, sizes, systemRowOf: systemRowsIn(PLATFORM_SYSTEM_ROWS), ringShare: () => 0.5 });
   const events: string[] = [];
+  const messages = new Set<string>();
   const call = (step: CallKind<never>['step'], options: CallOptions = {}): Subscription => {
     const { row = 'ann:wishes', peer = SHOP, cost = 4_000, timeoutMs = 1_000, reply$ = NEVER } = options;
     const context = serviceContext('test', clock.monotonicMs() + timeoutMs, 'write');
     const begin = (): Observable<object> => (events.push(step), reply$);
     const kind = { step, cost: () => cost, addsData: () => true };
     return defer(() => tenants.admit(kind, { table: 'user-sets', row }, context, peer, begin)).subscribe({
-      error: ({ code }: TriptychError) => events.push(code),
+      error: ({ code, message }: TriptychError) => (events.push(code), messages.add(message)),
     });
   };
-  return { timers, frozen, loop, sizes, tenants, events, call };
+  return { timers, frozen, loop, sizes, tenants, events, messages, call };
 }
 
 it('[F23] a waiting COMMIT never begins once it is cancelled or out of time, even if the node was frozen', () => {
@@ -77,6 +78,32 @@ it('the PREPARE of a conditional write, which may have no COMMIT, does not delay
   call('prepare');
   timers.advance(2);
   expect(events).toEqual(['prepare', 'prepare']);
+});
+
+it.each([1, 100])('%i conditional PREPAREs without a COMMIT do not keep the share of another write', (count) => {
+  const { timers, events, call } = scene();
+  const delta = new Uint8Array(1);
+  call('prepare', { cost: 3_000, reply$: of({ delta }) });
+  for (let left = count; left > 0; left--) call('prepare', { cost: 1, reply$: of({ delta, found: { item: null } }) });
+  call('commit', { cost: 1, reply$: of({}) });
+  timers.advance(2);
+  events.length = 0;
+  for (const cost of [500, 500, 1]) call('prepare', { cost });
+  timers.advance(2);
+  expect(events).toHaveLength(3);
+});
+
+it.each([
+  ["; one owner's list is busy", 500, () => 'ann:wishes'],
+  ['; the application is limited to 2 calls per second', 2, (count: number) => `user-${count}:wishes`],
+  ['', 500, (count: number) => `user-${count}:wishes`],
+])('a rejection names its cause: "%s"', (cause, callsPerSecond, rowOf) => {
+  const { timers, tenants, messages, call } = scene();
+  tenants.setLimits(new Map([['book-shop', { callsPerSecond }]]));
+  call('read', { peer: peerOf('other') });
+  for (let count = 0; count < 100; count++) call('commit', { row: rowOf(count), timeoutMs: 420 });
+  timers.advance(210);
+  expect([...messages]).toEqual([`too many calls to wishes are waiting in the store${cause}`]);
 });
 
 it('a write that never ends delays its row for 100 ms of idle time, and neither reads nor other applications', () => {
