@@ -91,6 +91,12 @@ it.each(['quantity', 'count'])('a value with both names can be sent back with an
   expect(await quantity()).toBe(4);
 });
 
+it.each(['quantity', 'count'])('a value that is sent back without %s gets the field from the other name', async (name) => {
+  const { device, valueIn } = await start();
+  await device.list<object>('both').set('b', { ...(await valueIn('both')), [name]: undefined });
+  expect(await valueIn('cart', 'b')).toEqual({ quantity: 12, unit: 'box', note: 'old' });
+});
+
 it('rejects a value that is invalid, or whose two names disagree', async () => {
   const { http } = await start();
   const put = (value: unknown) => http.put('/v1/users/ann/both/a').send({ value });

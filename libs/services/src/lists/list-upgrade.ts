@@ -85,7 +85,7 @@ export function upgradedFields(list: Upgraded, sent: unknown): unknown {
     delete fields[former];
     const isEdited = (field: string): boolean =>
       sent[field] !== undefined && !isDeepStrictEqual(sent[field], Object(read)[former]);
-    if (!isEdited(former)) continue;
+    if (sent[former] === undefined || (sent[name] !== undefined && !isEdited(former))) continue;
     if (isEdited(name) && !isDeepStrictEqual(sent[name], sent[former]))
       throw new TriptychError(
         'REQUEST_INVALID',
