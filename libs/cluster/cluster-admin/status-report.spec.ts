@@ -55,7 +55,9 @@ it('status names the command that finishes an upgrade, until the latest data for
     const stores = new Map([['a1', { store: { membership: { features: { active, waiting: [] } } } }]]);
     return detailLines({ record: { processes: [] }, stores, gateways: new Map() } as unknown as Survey, state).join();
   };
-  expect(linesWith(['regions'])).toContain('triptych upgrade --finish');
+  expect(linesWith(['regions'])).toMatch(/no longer need a rollback, run: .*triptych upgrade --finish/);
+  for (const format of ['data format 10', 'data format 11'])
+    expect(linesWith([format])).toMatch(/no longer possible, so run: .*triptych upgrade --finish/);
   expect(linesWith(['data format 9'])).not.toContain('upgrade');
 });
 

@@ -82,12 +82,12 @@ export function detailLines({ record, stores, gateways }: Survey, members: Membe
   const features = featuresOf([...stores.values()]);
   const isBootstrapped = members !== null && members.epoch > 0;
   const isUnfinished = isBootstrapped && features?.active.includes(FORMAT_9_FEATURE) === false;
+  const hasLaterFormat = features?.active.some((feature) => feature.startsWith('data format '));
+  const when = hasLaterFormat ? 'A rollback is no longer possible, so run' : 'Once you no longer need a rollback, run';
   return [
     ...(isBootstrapped ? memberLines(members) : []),
     ...(features?.waiting ?? []).map((one) => `${one.feature} is not active yet: waiting for ${one.for.join(', ')}`),
-    ...(isUnfinished
-      ? [`conditional writes are not atomic yet. Once you no longer need a rollback, run: ${commandTo('upgrade', '--finish')}`]
-      : []),
+    ...(isUnfinished ? [`conditional writes are not atomic yet. ${when}: ${commandTo('upgrade', '--finish')}`] : []),
     ...indexLines(stores),
     ...lagLines(running.map((gateway) => versionOf(gateway, gateways.get(gateway.name) ?? null))),
   ];
