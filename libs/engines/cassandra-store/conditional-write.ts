@@ -97,7 +97,8 @@ export class ConditionalWrites {
           if (this.#leftMs(context) <= 0) throw tooManyContenders(request.item);
           // A write that changes nothing needs a decree too, so that no earlier write of unknown outcome can follow it.
           const own = planned.mutation ?? { stamp, head: { stamp, itemCount: null }, changes: [] };
-          // An update or a move alone would leave the rest of the item to a late copy of the abandoned write.
+          // An update or a move alone would leave the rest of the item to a late copy of the abandoned write. So would a `keep`
+          // merge, because a set and the fields of an update both take precedence over a fallback (item-columns.ts).
           const whole = decrees.stamp !== null && planned.result;
           const mutation: Mutation = whole ? { ...own, changes: [{ kind: 'put', item: whole }] } : own;
           const claim = {
