@@ -25,6 +25,7 @@ import type {
   WriteReply,
   WriteRequest,
 } from '../list-store.js';
+import type { OwnerIndex } from '../owner-index.js';
 
 export interface ListStoreHarness {
   readonly store: ListStore;
@@ -118,7 +119,7 @@ export class ListStoreDriver {
     return this.#harness.clock;
   }
 
-  get ownerIndex(): ListStore['ownerIndex'] {
+  get ownerIndex(): OwnerIndex | undefined {
     return this.#harness.store.ownerIndex;
   }
 

@@ -39,7 +39,13 @@ export interface CallProtection {
 }
 
 export function protectionOf(
-  { kind, row, access, fallback, spansOwners }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback' | 'spansOwners'>,
+  {
+    kind,
+    row,
+    access,
+    fallback,
+    spansOwners,
+  }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback'> & { readonly spansOwners?: true },
   { caller, isLocal, isCached, needsEveryZone, followsDeadline }: CallFacts,
 ): CallProtection {
   // A page of owners takes hundreds of reads. It must neither open the list's circuit nor fill its bulkhead.
