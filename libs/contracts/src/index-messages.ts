@@ -1,22 +1,20 @@
 /** The messages that find the rows of a declared list by item. libs/store/src/node/owners has the design. */
 import type { RingMember } from './store-messages.js';
 
-/** DECLARE_INDEX responds once the cluster has agreed to index the list. @internal */
+/** DECLARE_INDEX responds once the cluster has agreed to index the list. */
 export interface IndexRequest {
   readonly table: string;
   readonly list: string;
 }
 
-/** @internal */
 export interface IndexReply {
   /** An epoch that has the index. */
   readonly epoch: number;
 }
 
-/** @internal */
 export const OWNERS_PAGE_MAX = 500;
 
-/** OWNERS lists the rows that may hold an item, according to one node's index. @internal */
+/** OWNERS lists the rows that may hold an item, according to one node's index. */
 export interface OwnersRequest extends IndexRequest {
   readonly item: string;
   /** The name of the row to resume after. */
@@ -27,7 +25,6 @@ export interface OwnersRequest extends IndexRequest {
   readonly epoch: number;
 }
 
-/** @internal */
 export interface OwnersReply {
   /** By token, and then by name. */
   readonly rows: readonly string[];

@@ -183,10 +183,7 @@ export class SlotSync {
     return true;
   }
 
-  /**
-   * Returns a mask with 1 for each slot in which this node has no vote for the table, or null if it has all its votes.
-   * @internal
-   */
+  /** Returns a mask with 1 for each slot in which this node has no vote for the table, or null if it has all its votes. */
   slotsWithoutVote(table: string): Uint8Array | null {
     if (!this.ports.isDirectoryKnown()) return new Uint8Array(SLOT_COUNT).fill(1);
     if (this.waitingSlots === 0) return null;
