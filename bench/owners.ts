@@ -28,6 +28,8 @@ const CALL_TIMEOUT_MS = 2_000;
 const SMALL_SHARE = 0.01;
 const PAGE_READINGS = 5;
 const ADDED_ITEMS = 10_000;
+/** The rounds alternate between groups of users, so that no list gets more than about ten items. */
+const ADDER_GROUPS = 4;
 
 const context = (): CallContext => serviceContext('bench', systemClock.monotonicMs() + CALL_TIMEOUT_MS, 'write');
 const patiently = <T>(call: () => Observable<T>): Promise<T | null> =>
@@ -71,9 +73,11 @@ export async function owners(bench: Bench): Promise<Finding> {
     return (await cpuOf(read)) / PAGE_READINGS / few;
   };
   const usPerAdd = async (list: typeof plain, round: number): Promise<number> => {
-    const [random, count] = [new SeededRandom(round + 1), 3 * few];
+    const [random, count] = [new SeededRandom(round + 1), few];
     const add = (at: number) =>
-      patiently(() => list.add({ user: `adder-${at}`, item: `book-${random.below(ADDED_ITEMS)}` }, context()));
+      patiently(() =>
+        list.add({ user: `adder-${round % ADDER_GROUPS}-${at}`, item: `book-${random.below(ADDED_ITEMS)}` }, context()),
+      );
     return (await cpuOf(() => concurrently(Array(count).keys(), inFlight, add))) / count;
   };
 
@@ -90,7 +94,7 @@ export async function owners(bench: Bench): Promise<Finding> {
     log(prose`an owner costs ${smallUs} µs in the small table, and ${largeUs} µs in the large one`);
 
     await pairedRounds([plain, indexed], 1, (list) => usPerAdd(list, 0));
-    const [plainUs, indexedUs] = await pairedRounds([plain, indexed], size.rounds + 1, usPerAdd);
+    const [plainUs, indexedUs] = await pairedRounds([plain, indexed], 2 * size.duetRounds, usPerAdd);
     const { ratio, error } = ratioOf({ rounds: indexedUs }, { rounds: plainUs });
     log(prose`an indexed add costs ${ratio} ± ${error} times a plain one`);
 
