@@ -70,6 +70,7 @@ it('status shows where an index is being built, or has paused', () => {
     ]),
   );
   expect(detailLines({ record: { processes: [] }, stores, gateways: new Map() } as unknown as Survey, null)).toEqual([
+    'indexed lists: wishes',
     'the index of wishes is being built on a1, c1',
     'the index of wishes has paused its build for lack of disk space on b1',
   ]);

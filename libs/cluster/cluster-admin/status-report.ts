@@ -76,7 +76,7 @@ export const openByMistake = (survey: Survey): string[] =>
 export const problemLines = (problems: readonly ReportedProblem[]): string[] =>
   problems.map(({ process, kind, detail }) => `${process} ${kind === 'not-ready' ? 'is not ready' : 'has a problem'}: ${detail}`);
 
-/** Describes the membership, inactive features, unfinished indexes, and gateways whose settings are out of date. */
+/** Describes the membership, inactive features, indexes, and gateways whose settings are out of date. */
 export function detailLines({ record, stores, gateways }: Survey, members: MembersState | null): string[] {
   const running = record.processes.filter(({ role, state }) => role === 'gateway' && state === 'running');
   const features = featuresOf([...stores.values()]);
@@ -100,14 +100,19 @@ const INDEX_PHASES = {
 } as const;
 
 function indexLines(stores: Survey['stores']): string[] {
-  const unfinished = [...stores].flatMap(([node, { store }]) =>
-    (store?.indexes ?? []).flatMap(({ index, phase }) =>
-      phase === 'ready' ? [] : { node, text: `the index of ${index.split('/')[1]} ${INDEX_PHASES[phase]}` },
+  const indexes = [...stores].flatMap(([node, { store }]) =>
+    (store?.indexes ?? []).map(({ index, phase }) => ({ node, phase, list: index.split('/')[1] })),
+  );
+  const ready = new Set(indexes.flatMap(({ list, phase }) => (phase === 'ready' ? [list] : [])));
+  const unfinished = indexes.flatMap(({ node, list, phase }) =>
+    phase === 'ready' ? [] : { node, text: `the index of ${list} ${INDEX_PHASES[phase]}` },
+  );
+  return [
+    ...(ready.size > 0 ? [`indexed lists: ${[...ready].join(', ')}`] : []),
+    ...[...Map.groupBy(unfinished, ({ text }) => text)].map(
+      ([text, all]) => `${text} on ${all.map(({ node }) => node).join(', ')}`,
     ),
-  );
-  return [...Map.groupBy(unfinished, ({ text }) => text)].map(
-    ([text, all]) => `${text} on ${all.map(({ node }) => node).join(', ')}`,
-  );
+  ];
 }
 
 function memberLines(state: MembersState): string[] {

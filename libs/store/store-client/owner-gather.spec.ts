@@ -136,7 +136,7 @@ describe('the first index', () => {
 
   it('activates data format 10 once every node is up, and a query says what it waits for', () => {
     const wishes = new Wishes().add(['ann'], 'dune');
-    expect(() => wishes.page('dune')).toThrow('no application that may write it has declared one');
+    expect(() => wishes.page('dune')).toThrow('it is undeclared or was dropped');
     wishes.transport.crash('c1');
     wishes.cluster.advance(15_000);
     for (const call of [() => wishes.declare(), () => wishes.page('dune')]) {

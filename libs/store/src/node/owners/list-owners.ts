@@ -30,6 +30,8 @@ export interface ListOwnersPorts {
   readonly rowPorts: { readonly view: ClusterView; readonly walker: TableWalker };
 }
 
+const UNDECLARED = 'it is undeclared or was dropped; an application that may write the list declares it every five minutes';
+
 /** Fails with INDEX_NOT_READY, STORE_NOT_SYNCED or STORE_RECORD_CORRUPT. Unsubscribing stops the work. */
 export function listOwners(ports: ListOwnersPorts, request: OwnersRequest): Observable<OwnersReply> {
   const { view, walker } = ports.rowPorts;
@@ -81,7 +83,7 @@ function checkReady({ indexes, indexUpkeep, members, rowPorts: { view } }: ListO
   if (!declared.includes(index)) {
     const lacking = members.lacking(INDEXES_FEATURE);
     const problem = lacking.length > 0 ? waitingFor(lacking) : indexLimitProblem(declared, index);
-    throw indexNotReady(request.list, problem ?? 'no application that may write it has declared one');
+    throw indexNotReady(request.list, problem ?? UNDECLARED);
   }
   if (indexes.stateOf(index)?.phase === 'ready') return;
   const isPaused = indexUpkeep.status().some((status) => status.index === index && status.phase === 'paused');
