@@ -9,7 +9,8 @@ const ZONES = ['a', 'b', 'c'];
 function idleCluster(nodes: number): TestCluster {
   const cluster = new TestCluster({ seed: 3, zones: ZONES, nodesPerZone: nodes / ZONES.length, mayIdle: true });
   cluster.add('ann', 'alien');
-  cluster.advance(70_000);
+  // The first scrub writes its position when it ends, which the node then reports to its witnesses.
+  cluster.advance(100_000);
   return cluster;
 }
 

@@ -135,6 +135,11 @@ export class Scrubber {
     const burstMs = BACKGROUND_BURST_MS + (settings.restMs ?? 0);
     this.#pace = new RateLimit(settings.bytesPerSecond, burstMs);
     this.#hurriedPace = new RateLimit(settings.hurriedBytesPerSecond, burstMs);
+    // A burst makes up for the rest before it, so a node that has just started has none.
+    this.#pace.spend(
+      (settings.bytesPerSecond * (settings.restMs ?? 0)) / 1_000,
+      ports.clock.monotonicMs() + settings.startAfterMs,
+    );
     this.#cancelTimer = ports.clock.after(settings.startAfterMs, () => this.#nextStep());
     ports.engine.onDamage?.((keys) => this.#repair(keys));
   }
