@@ -46,7 +46,8 @@ export interface WriteRequest extends ListStoreRequest {
   readonly pending?: PendingWrite;
   /**
    * Makes the write fail with PRECONDITION_FAILED, and without effect, unless this function accepts the current item. It may be
-   * called several times. Within a region, the conditional writes of an item take effect one after another, at QUORUM or above.
+   * called several times, also with null although the item exists, so it must have no side effects. Within a region, the conditional
+   * writes of an item take effect one after another, at QUORUM or above.
    * A retry with `pending` does not check again. If the write has not taken effect, the retry may fail with RETRY_TOKEN_INVALID.
    */
   readonly condition?: ((current: Item | null) => boolean) | undefined;

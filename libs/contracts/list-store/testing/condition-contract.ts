@@ -53,7 +53,9 @@ export function conditionContract(declare: Clause): void {
       const given: unknown[] = [];
       const never: Condition = (current) => given.push([countIn(current), current?.writtenAtMs]) < 0;
       expect(list.endingOf(writeIf(list, never, operation))).toEqual(['PRECONDITION_FAILED']);
-      expect(given).toEqual([[1, item!.writtenAtMs]]);
+      // An engine may first ask whether the condition would hold for an absent item.
+      const current = [1, item!.writtenAtMs];
+      expect([[current], [[null, undefined], current]]).toContainEqual(given);
     }
     list.rest();
     expect(list.itemsInFull()).toEqual([item]);
