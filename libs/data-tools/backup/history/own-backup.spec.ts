@@ -78,6 +78,8 @@ it("a copy can start its own backup, and keeps the history if it takes the origi
   await production.stopAll();
   const moved = await kept(production.copy('files'));
   await vi.waitFor(() => moved.add('brazil'), { timeout: 60_000, interval: 200 });
+  // The node regains its votes slot by slot, and a backup needs all of them.
+  await expect.poll(() => moved.nodes.get('a1')!.node.stats().slotSync.waitingSlots, { timeout: 60_000 }).toBe(0);
   await backUp(moved, { to: moved.in('backup') });
   await expectRejected(moved, 'started from copies');
   await takeOver(moved);

@@ -28,7 +28,7 @@ class Notes extends nest.clientOf(nest.defineList('notes', { kind: 'map', value,
 class Recent extends nest.clientOf(
   nest.defineList('recent', { kind: 'map', value, updatable: true, keepNewest: 2, expireAfterMs: 60_000 }),
 ) {}
-class Wishes extends nest.clientOf(nest.defineList('wishes', { kind: 'set' })) {}
+class Wishes extends nest.clientOf(nest.defineList('wishes', { kind: 'set', indexed: true })) {}
 
 /** These codes blame a node or a process for the input. Timeouts are not among them, because a busy machine causes them too. */
 const BLAMES_A_NODE = /INTERNAL|STORE_FAILED|STORE_READ_ONLY|CORRUPT|DAMAGED|REQUEST_FAILED|WIRE_PROTOCOL|NEVER_ENDED/;
@@ -151,6 +151,8 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
       clear: { user: `${user}-2`, ...options },
       watch: { user, seen, atLeast: seen },
       count: { film: item },
+      owners: { item, limit: 10, ...maybe({ after: 'a' }) },
+      estimateOwners: { item },
     });
   };
   const call = { deadlineMs: 500 };
@@ -203,7 +205,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
         ...{ systemRowOf: [key], heldRow: [key], acceptRow: [key, () => {}] },
         ...without('activateOverflow'), // It takes no request.
         // extreme-messages.spec.ts covers these.
-        ...without('peer', 'region', 'restore', 'ring', 'journal', 'wait'),
+        ...without('peer', 'region', 'restore', 'ring', 'journal', 'wait', 'declareIndex', 'owners'),
         // These are the controls of the process that embeds the node.
         ...without(
           'rejectClients',
@@ -215,6 +217,7 @@ async function targetsOf(user: string, random: SeededRandom): Promise<Target[]> 
           'farewell',
         ),
         ...without('syncSlots', 'setRebuildRate', 'discardObsoleteHints', 'onSynced', 'stats', 'stop'),
+        ...without('dropIndex', 'removeOrphans'),
       },
     ],
     [
