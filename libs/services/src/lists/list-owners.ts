@@ -25,7 +25,8 @@ import type { IndexedService } from './list-service.js';
 const ROUND_CANDIDATES = 100;
 /** A page starts no further round once it has used this fraction of its time. */
 const ROUNDS_TIME_SHARE = 1 / 3;
-const CONFIRMED_AT_ONCE = 4;
+/** With four, a caller that pages without a pause doubles the p99 of other requests. */
+const CONFIRMED_AT_ONCE = 2;
 const CHECKSUM_LENGTH = 12;
 
 export interface OwnerPorts {
