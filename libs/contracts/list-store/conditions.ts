@@ -23,6 +23,6 @@ export const conditionFailed = (item: string): TriptychError =>
 export const conditionalWriteLost = (item: string): TriptychError =>
   new TriptychError('RETRY_TOKEN_INVALID', `the conditional write of ${item} did not take effect: send a new request`);
 
-/** The error for a conditional write that has waited for others until its deadline. It had no effect. */
+/** The error for a conditional write that has waited for others until too little time was left. It had no effect. */
 export const tooManyContenders = (item: string): TriptychError =>
-  new TriptychError('STORE_LINEARIZE_TIMEOUT', `other conditional writes kept ${item} busy until the deadline`, { item });
+  new TriptychError('STORE_LINEARIZE_TIMEOUT', `other conditional writes kept ${item} busy for too long`, { item });

@@ -1,35 +1,63 @@
-/** Runs tasks that have the same name one at a time, within this process. */
+/**
+ * Runs tasks that have the same name one at a time, within this process.
+ *
+ * Under overload, the first task of a queue is always close to its deadline. If it began, it would time out halfway, and so would
+ * the next one. A task therefore fails instead of beginning, unless it has time to finish.
+ */
 import type { TriptychError } from '@app/contracts';
+import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 
-export class KeyedQueue {
-  /** The first task of each queue is running, and the others are waiting. */
-  readonly #queues = new Map<string, (() => void)[]>();
+interface Queue {
+  /** The first task is running, and the others are waiting. */
+  readonly tasks: { readonly begin: () => void; readonly hasTime: () => boolean; readonly fail: () => void }[];
+  /** The longest time that a task has run since the queue was last empty. */
+  longestMs: number;
+}
 
-  constructor(private readonly clock: { after(delayMs: number, task: () => void): () => void }) {}
+export class KeyedQueue {
+  readonly #queues = new Map<string, Queue>();
+
+  constructor(private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>) {}
 
   /**
    * Queues `work`, which holds the key until it ends or is unsubscribed. Fails with `late()` if it has not started within
-   * `timeoutMs`.
+   * `timeoutMs`. It may fail that way after half of that time, if the tasks before it were slow.
    */
   take<T>(name: string, timeoutMs: number, late: () => TriptychError, work: () => Observable<T>): Observable<T> {
     return new Observable((subscriber) => {
-      const queue = this.#queues.get(name) ?? [];
+      const { clock } = this;
+      const queue = this.#queues.get(name) ?? { tasks: [], longestMs: 0 };
       this.#queues.set(name, queue);
-      const cancelWait = this.clock.after(timeoutMs, () => subscriber.error(late()));
-      const begin = (): void => {
-        cancelWait();
-        subscriber.add(work().subscribe(subscriber));
+      const deadlineMs = clock.monotonicMs() + timeoutMs;
+      const fail = (): void => subscriber.error(late());
+      const cancelWait = clock.after(timeoutMs, fail);
+      let beganMs = Infinity;
+      const task = {
+        fail,
+        hasTime: (): boolean => deadlineMs - clock.monotonicMs() >= Math.min(2 * queue.longestMs, timeoutMs / 2),
+        begin: (): void => {
+          cancelWait();
+          beganMs = clock.monotonicMs();
+          subscriber.add(work().subscribe(subscriber));
+        },
       };
-      queue.push(begin);
+      const { tasks } = queue;
+      tasks.push(task);
       subscriber.add(() => {
         cancelWait();
-        const at = queue.indexOf(begin);
-        queue.splice(at, 1);
-        if (queue.length === 0) this.#queues.delete(name);
-        else if (at === 0) queue[0]!();
+        if (tasks[0] !== task) return void tasks.splice(tasks.indexOf(task), 1);
+        queue.longestMs = Math.max(queue.longestMs, clock.monotonicMs() - beganMs);
+        // This task keeps its place meanwhile, so that the failures do not recurse.
+        for (const next of tasks.slice(1)) {
+          if (next.hasTime()) break;
+          next.fail();
+        }
+        tasks.shift();
+        if (tasks[0] === undefined) this.#queues.delete(name);
+        else tasks[0].begin();
       });
-      if (queue[0] === begin) begin();
+      if (tasks[0] === task) task.begin();
     });
   }
 }

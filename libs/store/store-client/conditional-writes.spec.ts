@@ -32,10 +32,10 @@ function sceneOf(cluster: TestCluster) {
       map(() => 'ok'),
       catchError((error: TriptychError) => of(error.applied === 'unknown' ? 'unknown' : error.code)),
     );
-  /** Four devices in each zone try to add 1, `times` times each. */
-  const contend = (times: number): Observable<string[]> =>
+  /** Devices in every zone try to add 1, `times` times each. */
+  const contend = (times: number, devices = 12): Observable<string[]> =>
     forkJoin(
-      Array.from({ length: 12 }, (_, device) =>
+      Array.from({ length: devices }, (_, device) =>
         range(times).pipe(
           concatMap(() => read(device % 3).pipe(concatMap((count) => setIf(count, count + 1, device % 3)))),
           toArray(),
@@ -86,6 +86,18 @@ describe('contending increments', () => {
     const outcomes = cluster.run(contend(8));
     expect(new Set(outcomes)).toEqual(new Set(['ok', 'PRECONDITION_FAILED']));
     expect(cluster.run(read())).toBe(acknowledged(outcomes));
+  });
+
+  it('do not begin too late to finish, when more of them wait than a deadline has room for', () => {
+    const { cluster, contend, read } = scene();
+    const names = ['a1', 'b1', 'c1'];
+    for (const from of names)
+      for (const to of names)
+        if (from !== to) cluster.network.degrade(from, to, { latencyMs: [20, 40], loss: 0, duplication: 0 });
+    const outcomes = cluster.run(contend(4, 90));
+    expect(outcomes).toContain('STORE_LINEARIZE_TIMEOUT');
+    const cutShort = outcomes.filter((outcome) => outcome === 'unknown' || outcome === 'STORE_READ_TIMEOUT');
+    expect(cutShort.length / outcomes.length).toBeLessThan(0.05);
   });
 
   it('[F53] are each counted once while a node is replaced', () => {

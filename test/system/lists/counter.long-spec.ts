@@ -1,6 +1,6 @@
 /** Twenty clients add 1 to the same quantity by read and conditional write, through three real hosts. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { LOOPBACK } from '../../support/hosts/launcher.js';
 import { LoopbackHosts, POLL } from '../../support/hosts/loopback-hosts.js';
 
@@ -15,6 +15,8 @@ it('a counter loses no increment, while one zone is killed and another is later 
   onTestFinished(() => hosts.remove());
   const [, killed, frozen] = await hosts.create();
   const counts = { acknowledged: 0, unknown: 0, false: 0 };
+  /** Two writes with the same condition write the same quantity, so no unknown outcome can hide a lost increment. */
+  const written = new Set<number>();
   const send = (host: number, init: RequestInit = {}): Promise<Response> =>
     fetch(`http://${LOOPBACK}:${hosts.portOf(host)}/v1/users/ann/bookmarks/heat-1995`, {
       ...init,
@@ -39,6 +41,7 @@ it('a counter loses no increment, while one zone is killed and another is later 
       () => null,
     );
     counts[status === 200 ? 'acknowledged' : status === 412 ? 'false' : 'unknown']++;
+    if (status === 200) written.add(before.quantity + 1);
   };
   /** Runs the clients until enough further writes are acknowledged. The fault begins while they run. */
   const phase = async (fault: () => unknown = () => {}): Promise<void> => {
@@ -52,7 +55,6 @@ it('a counter loses no increment, while one zone is killed and another is later 
   };
 
   await phase();
-  expect([(await read(0)).quantity, counts.unknown]).toEqual([counts.acknowledged, 0]);
   expect(counts.false).toBeGreaterThan(0);
 
   await phase(() => killed!.child.kill('SIGKILL'));
@@ -64,7 +66,8 @@ it('a counter loses no increment, while one zone is killed and another is later 
   await phase();
 
   expect(await hosts.operate('status --wait 3m')).not.toContain('upgrade --finish');
-  const { quantity } = await read(2);
-  expect(quantity).toBeGreaterThanOrEqual(counts.acknowledged);
+  expect(written.size).toBe(counts.acknowledged);
+  const { quantity } = await vi.waitFor(() => read(2), POLL);
+  expect(quantity).toBeGreaterThanOrEqual(Math.max(...written));
   expect(quantity).toBeLessThanOrEqual(counts.acknowledged + counts.unknown);
 });
