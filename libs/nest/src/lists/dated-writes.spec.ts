@@ -24,9 +24,9 @@ class KeepDates implements WriteHook {
   }
 }
 
-/** Starts on day 0, with a date that stands still. */
+/** Starts on day 0, with a date that stands still. The monotonic clock must stop too, because the agreed time advances with it. */
 async function start(limits: { keepNewest?: number; expireAfterMs?: number }) {
-  vi.useFakeTimers({ toFake: ['Date'], now: START_MS });
+  vi.useFakeTimers({ toFake: ['Date', 'performance'], now: START_MS });
   onTestFinished(() => void vi.useRealTimers());
   const Note = z.object({ isRead: z.boolean() });
   class Inbox extends clientOf(defineList('inbox', { kind: 'map', value: Note, updatable: true, ...limits })) {}
