@@ -1,12 +1,12 @@
 /** Imports a Cassandra table that devices continue to use, in virtual time. */
 import { setImmediate } from 'node:timers/promises';
-import type { CallContext } from '@app/contracts';
+import { type CallContext, TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { eraseUser } from '@app/privacy';
 import { aFilm, catalogWrites } from '@app/films/testing';
 import { plainOutput, streamOutput } from '@app/terminal';
 import { type Clock, SeededRandom, SimClock } from '@app/time';
-import { defer, firstValueFrom } from 'rxjs';
+import { defer, firstValueFrom, throwError } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { importLists } from './import-lists.js';
 import { TableOfMembers } from './testing/table-of-members.js';
@@ -200,6 +200,23 @@ describe('lists that devices continue to use', () => {
     await pass(60_000);
     expect(await running).toBe(1);
     expect(said.at(-1)).toBe('could not copy the favorites of 2: a list holds at most 1 items');
+  });
+
+  it('are all copied although the store is unavailable at first, and again in every round', async () => {
+    for (let member = 5; member <= 8; member++) add(member, 'alien');
+    const unavailable = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'cut off');
+    target.failNext(unavailable);
+    const addAll = target.addAll.bind(target);
+    let lastMs = -Infinity;
+    target.addAll = (request, call) => {
+      if (clock.monotonicMs() < lastMs + 1_000) return throwError(() => unavailable);
+      lastMs = clock.monotonicMs();
+      return addAll(request, call);
+    };
+    begin(false);
+    await pass(60_000);
+    expect([await running, await films(8)]).toEqual([0, ['alien']]);
+    expect(said.filter((line) => line.endsWith('the copy is incomplete'))).toHaveLength(7);
   });
 
   it.each([

@@ -22,7 +22,7 @@ import { type OpenedSource, openSource, type SourceOptions } from './sources/ope
 import { ERASED } from './user-changes.js';
 
 const PARTS = 16;
-/** Without `follow`, the import fails after this many incomplete rounds. */
+/** Without `follow`, the import fails after this many incomplete rounds, counted from the last one that made progress. */
 const ROUNDS_MAX = 5;
 /** Longer than in a migration, because each round reads every list of the source in full. */
 const ROUND_PAUSE_MS = 5_000;
@@ -61,7 +61,7 @@ export interface ImportSummary {
 /** @throws SourceError; UsageError as in `checkSource`; the abort reason if the signal is aborted before the source is open */
 export async function importLists(from: string, options: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
   const { target, clock, output, signal, openCql = openCassandra } = ports;
-  const genres$ = catalogGenres(target, () => callContext(clock));
+  const genres$ = catalogGenres(patientStore(target, clock), () => callContext(clock));
   const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
   // Only a declared list can have limits, and they are the same for every owner.
   const anyRow = options.declared && declaredRow(options.declared.list, 'anyone');
@@ -152,7 +152,7 @@ async function copyFrom(
   const list = declared ? `${table} ${declaredRow(declared.list, 'anyone').row}` : table;
   const records = new ImportRecords(patientStore(target, clock), list, identity, () => callContext(clock));
   const earlier = await resultOf(records.earlier(), signal);
-  let [total, rounds] = [NO_COPIES, 0];
+  let [total, rounds, fewestLeft] = [NO_COPIES, 0, Infinity];
   let last: CopyRound | undefined;
   for await (const round of roundsOf(opened, options, { limit$, earlier }, ports)) {
     [total, last] = [addCounts(total, round), round];
@@ -161,6 +161,7 @@ async function copyFrom(
       // While the import follows its source, the next round repeats the write.
       await (follow ? recorded.catch(() => {}) : recorded);
     }
+    if (round.left < fewestLeft) [rounds, fewestLeft] = [0, round.left];
     if (follow ? total.withheld > 0 && isComplete(round) : isComplete(round) || ++rounds === ROUNDS_MAX) break;
     // Print an age, not a time of day, because the clocks of the source's writers may differ from this one.
     const ageSeconds = Math.ceil((clock.monotonicMs() - round.beganMs) / 1_000);
