@@ -17,3 +17,13 @@ export function ended(child: ChildProcess, end: () => unknown): Promise<void> {
     end();
   });
 }
+
+/**
+ * Returns the arguments of `spawn` or `execFile` that run a program in its own session, with the pid of the child.
+ *
+ * Linux divides the CPU between sessions first, and each process of a local cluster has its own. Processes in the session of the
+ * tests would together get only one such share, so that another file's cluster could starve them. The terminal's signals do not
+ * reach another session, so the program is killed when this process ends.
+ */
+export const inOwnSession = (program: string, args: readonly string[]): [string, readonly string[]] =>
+  process.platform === 'linux' ? ['setpriv', ['--pdeathsig', 'KILL', 'setsid', program, ...args]] : [program, args];

@@ -11,6 +11,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { StoreNodeState } from '@app/admin-api';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
+import { inOwnSession } from './child-processes.js';
 import { eventually } from './local-cluster.js';
 import { patientFetch } from './patient-requests.js';
 
@@ -149,7 +150,7 @@ export class OwnCluster {
 
   #run(program: string, variables: Variables): void {
     this.#running.push(
-      spawn(process.execPath, [path.join(PROGRAMS, program, 'main.js')], {
+      spawn(...inOwnSession(process.execPath, [path.join(PROGRAMS, program, 'main.js')]), {
         env: environmentOf(variables),
         stdio: ['ignore', 'ignore', 'inherit'],
       }),
@@ -162,7 +163,9 @@ export function runMachinesProgram(
   words: readonly string[],
   variables: Variables,
 ): PromiseWithChild<{ readonly stdout: string }> {
-  return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cli/main.js'), ...words], { env: environmentOf(variables) });
+  return promisify(execFile)(...inOwnSession(process.execPath, [path.join(PROGRAMS, 'cli/main.js'), ...words]), {
+    env: environmentOf(variables),
+  });
 }
 
 /** Inherits only what makes processes start faster, so that no other variable can hide a missing one. */

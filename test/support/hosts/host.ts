@@ -31,8 +31,6 @@ export class Host {
   readonly #gone: Promise<unknown>;
   /** Removes the host from its network. */
   unplug = (): Promise<void> => Promise.resolve();
-  /** Starts each command in its own session. Linux divides the CPU between sessions first, so a busy host cannot starve the others. */
-  hasCpuShare = false;
 
   private constructor(
     readonly name: string,
@@ -63,7 +61,8 @@ export class Host {
     return spawn('nsenter', [...enter, 'env', `--chdir=${this.directory}`, ...command], {
       env: this.environment,
       stdio,
-      detached: this.hasCpuShare,
+      // Linux divides the CPU between sessions first, so a busy host cannot starve the others.
+      detached: true,
     });
   }
 

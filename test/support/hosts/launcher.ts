@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { waitUntil } from '@app/runtime';
-import { endWithParent } from '../child-processes.js';
+import { endWithParent, inOwnSession } from '../child-processes.js';
 
 export const LOOPBACK = '127.0.0.1';
 const STORE_ADMIN_PORT_OFFSET = 2;
@@ -35,7 +35,8 @@ export class Launcher {
   /** Runs a command, and returns its trimmed standard output. Rejects with all output if the exit code is not 0. */
   triptych(...args: string[]): Promise<string> {
     const { programs, env, cwd, commandTimeoutMs: timeout } = this.options;
-    const running = promisify(execFile)(process.execPath, [path.join(programs, 'cli/main.js'), ...args], { env, cwd, timeout });
+    const command = inOwnSession(process.execPath, [path.join(programs, 'cli/main.js'), ...args]);
+    const running = promisify(execFile)(...command, { env, cwd, timeout });
     endWithParent(running.child);
     return running.then(
       ({ stdout }) => stdout.trim(),

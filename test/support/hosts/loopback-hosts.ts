@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { freePortBlock } from '@app/local-cluster';
+import { inOwnSession } from '../child-processes.js';
 import { Launcher, LOOPBACK, testEnvironment, untilHealthy } from './launcher.js';
 
 export const ZONES = ['a', 'b', 'c'] as const;
@@ -65,8 +66,8 @@ export class LoopbackHosts {
     return this.#launcher.triptych(...words.split(' '), '--data', 'a');
   }
 
-  start(variables: NodeJS.ProcessEnv, ...command: string[]): Started {
-    const child = this.#launcher.spawn(command, { env: variables });
+  start(variables: NodeJS.ProcessEnv, ...[program, ...args]: string[]): Started {
+    const child = this.#launcher.spawn(inOwnSession(program!, args).flat(), { env: variables });
     let output = '';
     for (const stream of [child.stdout!, child.stderr!]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
     this.#started.push({ child, ended: once(child, 'close').then(([code]) => code as number | null), output: () => output });

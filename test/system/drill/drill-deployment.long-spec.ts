@@ -133,7 +133,6 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
         await triptych(host, 'init', ...place, '--auth-issuer', ISSUER, '--auth-audience', AUDIENCE, '--auth-keys', keys);
       else await triptych(host, 'join', await triptych(hosts[0]!, 'invite', '--data', 'data'), ...place);
       if (zone === 'a') appendFileSync(path.join(host.directory, 'data/triptych.env'), 'TRIPTYCH_SERVICE_FAULTS=on\n');
-      host.hasCpuShare = true;
       hosts.push(host);
       serve(host);
     }

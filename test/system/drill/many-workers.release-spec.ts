@@ -35,7 +35,6 @@ const KILLABLE_HOST = `
 
 it.skipIf(lacks('namespaces', whyNoNamespaces()))(`three hosts with ${WORKERS} workers each pass a zone-kill drill`, async () => {
   const { a, b, c, laptop, start, triptych, create } = await threeHosts();
-  for (const host of [a, b, c, laptop]) host.hasCpuShare = true;
   for (const host of [a, b, c]) {
     await create(host, WORKERS);
     if (host === b) b.start('sh', '-ec', KILLABLE_HOST);

@@ -132,7 +132,6 @@ it.skipIf(lacks('namespaces', whyNoDelays()))('every kind of list and a follower
   installed.write('shop.js', SHOP);
   installed.write('mirror.jsonl', '');
   for (const host of [a, b, c]) {
-    host.hasCpuShare = true;
     await create(host, 1);
     start(host, 'serve');
   }

@@ -7,6 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { DrillReport } from '../../../apps/drill/src/report/drill-report.js';
 import { EventListener } from '../../../apps/gateway/src/testing/event-listener.js';
 import { bundleLibraries } from '../../../scripts/library-bundle.mjs';
+import { inOwnSession } from '../../support/child-processes.js';
 import { eventually, localCluster } from '../../support/local-cluster.js';
 import { strictRequest } from '../../support/strict-requests.js';
 
@@ -51,9 +52,10 @@ it('declared lists are served from the first request, can be drilled, and surviv
     ...load,
   ];
   const { stdout, stderr } = await new Promise<Record<string, string>>((resolve) =>
-    execFile(process.execPath, drill, (_, stdout, stderr) => resolve({ stdout, stderr })),
+    execFile(...inOwnSession(process.execPath, drill), (_, stdout, stderr) => resolve({ stdout, stderr })),
   );
-  expect(stdout! + stderr!).toMatch(/guarantees: kept: .* \(checked \d+ reads and \d+ writes of notes\)/);
+  const output = stdout! + stderr!;
+  expect(output, output.slice(-600)).toMatch(/guarantees: kept: .* \(checked \d+ reads and \d+ writes of notes\)/);
   expect((JSON.parse(readFileSync(path.join(directory, 'notes.json'), 'utf8')) as DrillReport).notes).toEqual([]);
 
   const listener = new EventListener(`${cluster.gateway('b')}${USER}/hidden/events`);

@@ -178,7 +178,6 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     const add = (name: string): Promise<Host> => network.add(`${name}.example`, environmentOf(current));
     for (const letter of 'abcde') hosts[letter] = await add(letter);
     [laptop, balancer] = [await add('laptop'), await add('balancer')];
-    for (const host of [...Object.values(hosts), laptop, balancer]) host.hasCpuShare = true;
     const devices = await RemoteDevices.create(new Dialer(laptop), path.join(directory, 'keys.json'), new SeededRandom(1));
     client = new PlainClient((url, request) => devices.send(`http://balancer.example:8080${url}`, request), REQUESTS_PER_SECOND);
 

@@ -18,12 +18,10 @@ export async function smallDisks(workers: readonly [number, number, number]) {
   const peers = ['@nestjs/common', '@nestjs/core', 'reflect-metadata', 'rxjs'].map((name) => `${name}@${versions[name]}`);
   await installed.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...peers);
   const hosts = [a, b, c];
-  laptop.hasCpuShare = true;
   const servers = new Map<Host, RunningCommand>();
   onTestFailed(() => servers.forEach((server) => console.log(server.output().slice(-6_000))));
   const serve = (host: Host): void => void servers.set(host, start(host, 'serve'));
   const setUp = async (host: Host, workerCount: number): Promise<void> => {
-    host.hasCpuShare = true;
     await host.shell('mkdir disk; mount -t tmpfs -o size=200m disk disk');
     await create(host, workerCount);
     serve(host);

@@ -19,7 +19,6 @@ type Application = <Result>(command: string, ...args: unknown[]) => Promise<Resu
 export async function twoApplications() {
   const { installed, a, b, c, laptop, start, triptych, create } = await threeHosts();
   await installed.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...PEERS);
-  for (const host of [a, b, c, laptop]) host.hasCpuShare = true;
   for (const host of [a, b, c]) {
     await create(host, 1);
     start(host, 'serve');
