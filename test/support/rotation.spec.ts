@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { currentGroup, ROTATING_FILES, shareOf, skippedFiles } from './rotation.js';
+import { currentGroup, ROTATING_FILES, seedsOf, shareOf, skippedFiles } from './rotation.js';
 
 const groupOf = (counter: string) => currentGroup({ TRIPTYCH_ROTATE: '1', TRIPTYCH_GROUP: counter });
 const GROUPS = ['7', '8', '9', '10', '11'].map(groupOf);
@@ -38,4 +38,12 @@ it('a rotating case runs in exactly one of any five consecutive runs', () => {
 it('nothing is skipped in a release, or in a file that is run by name', () => {
   for (const variables of [{}, { TRIPTYCH_ROTATE: '0', TRIPTYCH_GROUP: '1' }]) expect(currentGroup(variables)).toBeNull();
   expect(skippedFiles(null)).toEqual([]);
+});
+
+it.each([1, 2, 6, 28, 60])('the groups together run all %i seeds of a series, and no others', (count) => {
+  const all = ({ from, count: length }: ReturnType<typeof seedsOf>) => Array.from({ length }, (_, at) => from + at);
+  const series = { from: 61, count };
+  const shares = ROTATING_FILES.map((_, group) => all(seedsOf(series, group)));
+  expect([...new Set(shares.flat())]).toEqual(all(series));
+  expect(seedsOf(series, null)).toEqual(series);
 });

@@ -1,6 +1,6 @@
 /**
- * The planted bugs, and slow tests of tools, defaults, packaging, monitoring and the web pages, run in rotation in `npm run test:long`.
- * All other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
+ * The planted bugs, the simulator's later seeds, and slow tests of tools, defaults, packaging, monitoring and the web pages, run in
+ * rotation in `npm run test:long`. All other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
  * reappears.
  */
 import { COMMIT } from './commit-under-test.js';
@@ -12,6 +12,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/deploy/changed-addresses.long-spec.ts',
     'test/system/browser/console.long-spec.ts',
     'test/system/defaults/backups.long-spec.ts',
+    'test/system/defaults/imports.long-spec.ts',
     'test/system/applications/examples.long-spec.ts',
     'test/system/drill/drill.long-spec.ts',
     'test/system/http/films.long-spec.ts',
@@ -50,6 +51,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/applications/install.long-spec.ts',
     'test/system/applications/nest-applications.long-spec.ts',
     'test/system/defaults/commands.long-spec.ts',
+    'test/system/defaults/devices.long-spec.ts',
     'test/system/defaults/leaving.long-spec.ts',
     'test/system/operations/region-drain.long-spec.ts',
     'test/system/engines/nearest-replicas.long-spec.ts',
@@ -83,6 +85,13 @@ export function currentGroup({ TRIPTYCH_ROTATE, TRIPTYCH_GROUP } = process.env):
 /** Returns the cases that a run includes, of a test with too many to run each time. */
 export const shareOf = <Case>(cases: readonly Case[], group = currentGroup()): Case[] =>
   cases.filter((_, index) => group === null || index % ROTATING_FILES.length === group);
+
+/** Returns the consecutive seeds of a series that a run includes. There is always at least one. */
+export function seedsOf(series: { from: number; count: number }, group = currentGroup()): { from: number; count: number } {
+  if (group === null) return series;
+  const count = Math.ceil(series.count / ROTATING_FILES.length);
+  return { from: series.from + Math.min(group * count, series.count - count), count };
+}
 
 /** Returns the patterns of the files that a run skips. */
 export const skippedFiles = (group = currentGroup()): string[] =>

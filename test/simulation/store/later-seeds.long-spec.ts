@@ -1,9 +1,10 @@
-/** Runs `npm run sim` over more seeds than first-seeds.long-spec.ts does. Needs the build. */
+/** Runs `npm run sim` over more seeds than first-seeds.long-spec.ts does. CI runs a fifth of each series. Needs the build. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
+import { seedsOf } from '../../support/rotation.js';
 
-it.each([
+const SERIES = [
   // test/simulation/mutants plants bugs in the first seeds, and relies on their passing without one.
   { from: 61, count: 60, flags: [] },
   { from: 21, count: 20, flags: ['--many-adds'] },
@@ -42,7 +43,9 @@ it.each([
   { from: 10_010, count: 10, flags: [] },
   // The throttled hints alone take over three minutes.
   { from: 20_343_679, count: 1, flags: [] },
-])(
+];
+
+it.each(SERIES.map((series) => ({ ...series, ...seedsOf(series) })))(
   '$count seeds from $from keep their guarantees, with the flags $flags',
   { timeout: 40 * 60_000 },
   async ({ from, count, flags }) => {
