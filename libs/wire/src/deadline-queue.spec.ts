@@ -38,6 +38,31 @@ describe('the deadline queue', () => {
     queue.remove(entries[0]!);
   });
 
+  it('does not wake for rare calls that have ended beside a waiting call, which still expires on time', () => {
+    const clock = new SimClock();
+    const firedAtMs: number[] = [];
+    const queue = new DeadlineQueue({
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, task) =>
+        clock.after(delayMs, () => {
+          firedAtMs.push(clock.monotonicMs());
+          task();
+        }),
+    });
+    const struck: number[] = [];
+    queue.add({ deadlineMs: 60_000, expire: () => struck.push(clock.monotonicMs()) }, 0);
+    for (let call = 0; call < 50; call++) {
+      clock.advance(700);
+      const entry = { deadlineMs: clock.monotonicMs() + 1_000, expire: () => expect.unreachable() };
+      queue.add(entry, clock.monotonicMs());
+      clock.advance(1);
+      queue.remove(entry);
+    }
+    clock.advance(60_000);
+    expect([firedAtMs, struck]).toEqual([[60_000], [60_000]]);
+  });
+
   it('expires on time an entry that is due before all others, and continues when the earliest was removed', () => {
     const clock = new SimClock();
     const queue = new DeadlineQueue(clock);
@@ -72,6 +97,22 @@ describe('the deadline queue', () => {
     clock.after(501, () => queue.remove(answered));
     clock.advance(1_000);
     expect(struck).toEqual([510]);
+  });
+
+  it('lets a second response be read after a stall, although the first one has ended the earliest call', () => {
+    const clock = new SimClock();
+    const queue = new DeadlineQueue({
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, task) => clock.after(Math.max(delayMs, 500 - clock.monotonicMs()), task),
+    });
+    for (const [at, deadlineMs] of [50, 60].entries()) {
+      const entry = { deadlineMs, expire: () => expect.unreachable() };
+      queue.add(entry, 0);
+      clock.after(501 + 4 * at, () => queue.remove(entry));
+    }
+    clock.advance(1_000);
+    expect(clock.pending).toBe(0);
   });
 
   it('does not expire an entry that another one of the same tick removed', () => {

@@ -1,6 +1,6 @@
 /**
  * Tracks the deadlines of many calls with a single timer, set for the earliest deadline. Removing a deadline leaves the timer
- * set, unless calls are rare and the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining
+ * set, unless calls are rare. If the timer fires and nothing is due, it is set again for the earliest remaining
  * deadline. A separate timer per call would cost five times as much. The drawback of the shared timer is that a deadline can
  * expire up to DEADLINE_TICK_MS late, although never early.
  */
@@ -20,6 +20,8 @@ export interface Expiring {
 
 const NO_TIMER = Infinity;
 
+const tickOf = (deadlineMs: number): number => Math.ceil(deadlineMs / DEADLINE_TICK_MS) * DEADLINE_TICK_MS;
+
 export class DeadlineQueue {
   readonly #entries = new InFlightList<Expiring>();
   /** When the timer fires, rounded up to a whole tick. No entry is due in an earlier tick. */
@@ -28,6 +30,8 @@ export class DeadlineQueue {
   #isClosing = false;
   #setAtMs = -Infinity;
   #isRare = false;
+  /** Postponing scans the queue, so it happens only once for each rare timer. */
+  #mayPostpone = false;
 
   constructor(private readonly clock: Clock) {}
 
@@ -39,8 +43,9 @@ export class DeadlineQueue {
   }
 
   remove(entry: Expiring): void {
-    if (entry.queued !== undefined && this.#entries.remove(entry.queued) && (this.#isClosing || this.#isRare))
-      this.#stopIfEmpty();
+    if (entry.queued === undefined || !this.#entries.remove(entry.queued)) return;
+    if (this.#isClosing || this.#isRare) this.#stopIfEmpty();
+    if (this.#mayPostpone && tickOf(entry.deadlineMs) === this.#firesAtMs) this.#postpone();
   }
 
   /** Makes the queue cancel its timer as soon as it is empty. */
@@ -55,11 +60,26 @@ export class DeadlineQueue {
     this.#firesAtMs = NO_TIMER;
   }
 
+  /** Moves the timer to the earliest deadline, because a waiting call keeps the queue from ever being empty. */
+  #postpone(): void {
+    const nowMs = this.clock.monotonicMs();
+    this.#mayPostpone = false;
+    // After a stall, the overdue timer gives the other responses time to be read.
+    if (nowMs >= this.#firesAtMs) return;
+    let earliestMs = NO_TIMER;
+    for (const { deadlineMs } of this.#entries.values()) earliestMs = Math.min(earliestMs, deadlineMs);
+    this.#moveTimer(earliestMs, nowMs);
+  }
+
   #setTimer(deadlineMs: number, nowMs: number): void {
-    this.#cancelTimer();
-    this.#isRare = nowMs - this.#setAtMs >= RARE_TIMER_MS;
+    this.#isRare = this.#mayPostpone = nowMs - this.#setAtMs >= RARE_TIMER_MS;
     this.#setAtMs = nowMs;
-    this.#firesAtMs = Math.ceil(deadlineMs / DEADLINE_TICK_MS) * DEADLINE_TICK_MS;
+    this.#moveTimer(deadlineMs, nowMs);
+  }
+
+  #moveTimer(deadlineMs: number, nowMs: number): void {
+    this.#cancelTimer();
+    this.#firesAtMs = tickOf(deadlineMs);
     this.#cancelTimer = afterReading(this.clock, nowMs, Math.max(0, this.#firesAtMs - nowMs), this.#fire);
   }
 
