@@ -4,7 +4,8 @@
  *
  * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
- * correct engine.
+ * correct engine. Nor does the node wait for hints about the row: the built-in engine has none while the settings are in Cassandra,
+ * and waiting takes more calls than an idle node's polls (test/costs/lone-store-node.spec.ts).
  */
 import { ADMIN_API, callTo } from '@app/admin-api';
 import { CLUSTER_AGENT, neighborsOf, type StoreAgent } from '@app/cluster-agent';
