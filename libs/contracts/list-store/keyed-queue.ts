@@ -5,8 +5,12 @@
  * the next one. A task therefore fails instead of beginning, unless it has time to finish.
  */
 import type { TriptychError } from '@app/contracts';
-import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
+
+interface QueueClock {
+  after(delayMs: number, task: () => void): () => void;
+  monotonicMs(): number;
+}
 
 interface Queue {
   /** The first task is running, and the others are waiting. */
@@ -18,7 +22,7 @@ interface Queue {
 export class KeyedQueue {
   readonly #queues = new Map<string, Queue>();
 
-  constructor(private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>) {}
+  constructor(private readonly clock: QueueClock) {}
 
   /**
    * Queues `work`, which holds the key until it ends or is unsubscribed. Fails with `late()` if it has not started within
