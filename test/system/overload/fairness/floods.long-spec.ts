@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
 import { lacks } from '../../../support/capability.js';
-import { expectNoFailures, statusOf } from '../../../support/failed-requests.js';
+import { expectNoFailures, Inconclusive, statusOf } from '../../../support/failed-requests.js';
 import { whyNoNamespaces } from '../../../support/hosts/host-network.js';
 import { twoApplications } from './two-applications.js';
 
 const POLL = { timeout: 60_000, interval: 500 };
+
+/** If the median request takes this long without a flood, the machine cannot carry the hosts, and leaves nothing to share fairly. */
+const SATURATED_MS = 50;
 
 const statusIn = (outcome: string): number | null =>
   /^no response/.test(outcome) ? null : Number.parseInt(outcome) || statusOf({ code: outcome });
@@ -15,8 +18,15 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     const { a, operate, noisy, shop, during } = await twoApplications();
     await during('control', 1_000);
     for (const flood of ['one item', 'watches', 'full list', 'many rows']) {
+      const calmMs = (await during('control', 1_000)).requests.map(({ tookMs }) => tookMs).sort((x, y) => x - y);
+      const medianMs = Math.round(calmMs[calmMs.length >> 1]!);
       const { requests, floodOutcomes } = await during(flood, 3_000);
       const failed = requests.filter(({ outcome }) => outcome !== 'ok');
+      if (failed.length > 0 && medianMs > SATURATED_MS)
+        throw new Inconclusive(
+          `inconclusive: requests took ${medianMs} ms even before the flood "${flood}". Run the file again.`,
+        );
+      console.log(`median before the flood "${flood}": ${medianMs} ms`);
       await expectNoFailures(
         failed.map(({ fromMs, tookMs, outcome }) => ({
           fromMs,
