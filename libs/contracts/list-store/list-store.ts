@@ -74,6 +74,11 @@ export interface WriteRequest extends ListStoreRequest {
    * at most half its expiry. Engines ignore it.
    */
   readonly ageMs?: number | undefined;
+  /**
+   * @internal Exempts an add from the item limit, because it copies an item from another store or a backup, where concurrent adds
+   * may have passed that limit. A store node ignores it from an application with a credential, and 0.4.0 always does.
+   */
+  readonly isCopy?: true | undefined;
 }
 
 /** Everything needed to retry a write, through any gateway and at any time. */
@@ -160,6 +165,8 @@ export interface WriteAllRequest extends ClearRequest {
   readonly refreshAtMs?: number;
   /** @internal See `WriteRequest.ageMs`. */
   readonly ageMs?: number | undefined;
+  /** @internal See `WriteRequest.isCopy`. */
+  readonly isCopy?: true | undefined;
 }
 
 export type ItemResult =

@@ -119,6 +119,8 @@ export interface PrepareRequest extends RowRequest {
   readonly writtenBeforeMs?: number;
   /** @internal See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number;
+  /** @internal See `WriteRequest.isCopy`. */
+  readonly isCopy?: true | undefined;
   /** @internal Asks for `found`. The level must be at least a quorum. */
   readonly condition?: {
     /** The dot of an earlier proposal for this row that can never take effect. The new delta reuses it. */
@@ -166,6 +168,8 @@ export interface PrepareBatchRequest extends RowRequest {
   readonly remove: readonly string[];
   /** @internal See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number;
+  /** @internal See `WriteRequest.isCopy`. */
+  readonly isCopy?: true | undefined;
 }
 
 export interface PrepareBatchReply extends RowReply {
@@ -192,6 +196,8 @@ export interface AddAllRequest extends RowKey {
    * is not a compare-and-set: a concurrent add may go unnoticed.
    */
   readonly onlyIfNew?: boolean;
+  /** @internal See `WriteRequest.isCopy`. */
+  readonly isCopy?: true | undefined;
 }
 
 export interface NewItem {

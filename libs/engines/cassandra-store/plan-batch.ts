@@ -23,7 +23,7 @@ export interface PlannedClear {
 
 /** The positions of new items come from consecutive stamps that end at `inputs.stamp`. */
 export function planBatch(
-  { add = [], remove = [], refreshAtMs }: WriteAllRequest,
+  { add = [], remove = [], refreshAtMs, isCopy }: WriteAllRequest,
   read: RowRead,
   inputs: WriteInputs,
 ): PlannedBatch {
@@ -41,6 +41,7 @@ export function planBatch(
     try {
       const own = {
         ...inputs,
+        isCopy,
         writtenAtMs,
         refreshAtMs: refreshOf({ writtenAtMs }, refreshAtMs),
         stamp: stamp - add.length + 1 + at,

@@ -195,7 +195,7 @@ function requireSize(item: string, value: Uint8Array): void {
   );
 }
 
-function requireRoom(itemCount: number, { table: { maxItemsPerRow: maxItems }, places }: WriteInputs): void {
-  if (places === null || itemCount <= maxItems) return;
+function requireRoom(itemCount: number, { table: { maxItemsPerRow: maxItems }, places, isCopy }: WriteInputs): void {
+  if (places === null || isCopy || itemCount <= maxItems) return;
   throw new TriptychError('LIST_FULL', `a list holds at most ${maxItems} items`, { maxItems });
 }

@@ -56,10 +56,10 @@ export function addAll(
   request: AddAllRequest,
   context: CallContext,
 ): Observable<AddAllReply> {
-  const { row, level, items } = request;
+  const { row, level, items, isCopy } = request;
   const names = items.map(({ item }) => item);
   requireDistinct(names);
-  const batch = { table: table.name, row, level, add: items, isImport: true } as const;
+  const batch = { table: table.name, row, level, add: items, isCopy, isImport: true } as const;
   return withPlan(
     steps,
     table,

@@ -53,6 +53,7 @@ export function writeItem<Lost = never>(
               writtenAtMs: request.writtenAtMs,
               writtenBeforeMs: request.writtenBeforeMs,
               refreshAtMs: request.refreshAtMs,
+              isCopy: request.isCopy,
             });
             if (conditional?.commit) return conditional.commit(planned, afterReading(achieved, levels), inputs.stamp);
             if (planned.mutation === null) return of({ item: planned.result, ...steps.unchanged(read, achieved, seen) });

@@ -22,6 +22,8 @@ export interface WriteInputs {
   readonly writtenBeforeMs?: number | undefined;
   /** See `WriteRequest.refreshAtMs`. */
   readonly refreshAtMs?: number | undefined;
+  /** See `WriteRequest.isCopy`. */
+  readonly isCopy?: true | undefined;
   /** Set for `addAll`: the lowest stamp that a dated item may get (plan-write.ts). */
   readonly importedFrom?: number;
   readonly mark: string;

@@ -90,9 +90,19 @@ describe('under dual writes', () => {
     expect(names()).toEqual(['abc', 'abc']);
   });
 
-  it('a batch is not acknowledged if only the other store is full', () => {
+  it('only the serving store decides whether a list is full', () => {
     open({ newMaxItems: 1 });
-    expect(batch('ab').error).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', cause: { code: 'LIST_FULL' } });
+    const value = Uint8Array.of(1);
+    const add = (item: string) => run(gateway.write({ ...KEY, item, operation: { kind: 'add', value } }, context()));
+    const addAll = (item: string) => run(gateway.addAll({ ...KEY, items: [{ item, value }] }, context()));
+    expect([batch('ab').error, add('c').error, addAll('d').error]).toEqual([undefined, undefined, undefined]);
+    change({ serving: 'new' });
+    expect([batch('e').reply?.results[0], add('f').error, addAll('g').error]).toMatchObject([
+      { error: { code: 'LIST_FULL' } },
+      { code: 'LIST_FULL' },
+      { code: 'LIST_FULL' },
+    ]);
+    expect(names()).toEqual(['abcd', 'abcd']);
   });
 
   it('a clear empties a long list in both stores, including what only the other store had', () => {

@@ -121,7 +121,7 @@ function batchOf(
   remove: readonly string[],
 ): WriteAllRequest | null {
   const add = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
-  return add.length + remove.length === 0 ? null : { ...key, level: 'QUORUM', add, remove };
+  return add.length + remove.length === 0 ? null : { ...key, level: 'QUORUM', add, remove, isCopy: true };
 }
 
 /** Completes the batch in the store where it started. Then writes the changes that are still in effect as a new dual batch. */

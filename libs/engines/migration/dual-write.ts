@@ -53,7 +53,7 @@ export function dualWrite(
         if (isUndone(request, now)) return readReply(first, request, context);
         // The first attempt has passed the condition, and has made it false.
         const { pending: _, condition: __, ...anew } = request;
-        return dualWrite(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs }) }, context);
+        return dualWrite(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs, isCopy: true }) }, context);
       }),
     );
   }
@@ -88,6 +88,7 @@ export function copyOfWrite({ table, row, item, operation, refreshAtMs }: WriteR
   return {
     ...copy,
     writtenAtMs,
+    isCopy: true,
     ...(refreshAtMs !== undefined && { refreshAtMs: writtenAtMs }),
     ...(operation.kind === 'update' && { operation: { kind: 'add', value } }),
   };
@@ -161,7 +162,7 @@ function replace(
   const removed$ = store.write({ ...key, operation: { kind: 'remove' }, level: 'QUORUM' }, context);
   if (wanted === null) return removed$;
   const { value, writtenAtMs } = wanted;
-  const added$ = store.write({ ...key, operation: { kind: 'add', value }, writtenAtMs, level: 'QUORUM' }, context);
+  const added$ = store.write({ ...key, operation: { kind: 'add', value }, writtenAtMs, isCopy: true, level: 'QUORUM' }, context);
   return inPlace || replacesValues(key.table) ? added$ : removed$.pipe(concatMap(() => added$));
 }
 

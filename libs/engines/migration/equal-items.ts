@@ -15,7 +15,7 @@ export function makeItemsEqual(
   const write = (batch: Pick<WriteAllRequest, 'add' | 'remove'>): Observable<unknown> =>
     (batch.add ?? batch.remove)!.length === 0
       ? of(null)
-      : target.writeAll({ ...key, level: 'QUORUM', ...batch }, context).pipe(
+      : target.writeAll({ ...key, level: 'QUORUM', isCopy: true, ...batch }, context).pipe(
           tap(({ results }) => {
             for (const one of results) if (one.result === 'rejected') throw one.error;
           }),

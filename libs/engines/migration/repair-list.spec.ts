@@ -73,6 +73,15 @@ describe('repairing a list', () => {
     expect(await contents(target)).toEqual(await contents(source));
   });
 
+  it('copies a list that has passed the item limit', async () => {
+    ports = { ...ports, target: (target = new MemoryListStore(clock, { maxItems: 2 })) };
+    for (const [names, placement] of [['abc', 'last'] as const, ['d', 'first'] as const]) {
+      await add(source, names, placement);
+      await mend();
+      expect(await contents(target)).toEqual(await contents(source));
+    }
+  });
+
   it('repeats a write of unknown outcome as the same operation', async () => {
     await add(source, 'ab');
     await mend();

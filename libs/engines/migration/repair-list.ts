@@ -33,6 +33,11 @@ export interface RepairedList {
 
 /** Fails with the errors of the stores. Retrying is safe, and continues with the remaining differences. */
 export function repairList(ports: ListCopyPorts, key: RowKey): Observable<RepairedList> {
+  const target: ListCopyPorts['target'] = {
+    list: (request, context) => ports.target.list(request, context),
+    write: (request, context) => ports.target.write({ ...request, isCopy: true }, context),
+    addAll: (request, context) => ports.target.addAll({ ...request, isCopy: true }, context),
+  };
   const pass = (number: number, first?: ListDifference): Observable<RepairedList> =>
     compareLists(ports, key).pipe(
       concatMap((difference) => {
@@ -43,7 +48,7 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
         const appended = lastAdds(difference.steps);
         const steps = difference.steps.slice(0, difference.steps.length - appended.length);
-        return applySteps(ports, key, steps, appended).pipe(concatMap(() => pass(number + 1, found)));
+        return applySteps({ ...ports, target }, key, steps, appended).pipe(concatMap(() => pass(number + 1, found)));
       }),
     );
   return defer(() => pass(1));

@@ -137,8 +137,8 @@ export class TwoStores implements ListStore {
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return this.#underPlan(context, ({ serving, writesBoth }) => {
       const { sides } = this.ports;
-      // Only the serving store decides whether the items are new.
-      const { onlyIfNew: _, ...copy } = request;
+      // Only the serving store decides whether the items are new, and whether they fit.
+      const { onlyIfNew: _, ...copy } = { ...request, isCopy: true as const };
       return sides[serving].store.addAll(request, context).pipe(
         concatMap((reply) => {
           if (reply.isSkipped === true) return of(reply);

@@ -36,7 +36,7 @@ interface KnownBatch extends Pick<BatchState, 'basis' | 'readAtFallback'> {
 
 export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
   return defer(() => {
-    const { add = [], remove = [], refreshAtMs } = request;
+    const { add = [], remove = [], refreshAtMs, isCopy } = request;
     const names = batchItems(request);
     const run = new BatchRun(calls, request, context);
     const earlier = resumedBatch(request, names);
@@ -44,7 +44,8 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
     const begin = (): Observable<KnownBatch> => {
       requireValues(request);
       const overridden = deltasOf(earlier?.items ?? []).map(({ item, dot }) => ({ item, dot }));
-      return prepareBatch(run, { add, remove, ...(refreshAtMs !== undefined && { refreshAtMs }) }, overridden).pipe(
+      const writes = { add, remove, ...(refreshAtMs !== undefined && { refreshAtMs }), ...(isCopy && { isCopy }) };
+      return prepareBatch(run, writes, overridden).pipe(
         map((items) => (known = { items, basis: { ...run.seen, pending: [] }, readAtFallback: run.fellBackTo })),
       );
     };

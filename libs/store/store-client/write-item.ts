@@ -67,7 +67,7 @@ export interface KnownWrite {
 /** @throws TriptychError REQUEST_INVALID if `pending` belongs to another item */
 export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: CallContext): Observable<WriteReply> {
   const { table, row, item, operation, pending, seen, level: asked, fallback } = request;
-  const { writtenAtMs, writtenBeforeMs, refreshAtMs } = request;
+  const { writtenAtMs, writtenBeforeMs, refreshAtMs, isCopy } = request;
   if (pending !== undefined) requireSameItem(request);
   const isResumed = pending !== undefined && sameOperation(pending.operation, operation);
   let known: KnownWrite | null = isResumed ? { pending, seen, effect: 'sent-write' } : null;
@@ -86,6 +86,7 @@ export function writeItem(calls: ReplicaCalls, request: WriteRequest, context: C
         writtenAtMs,
         writtenBeforeMs,
         refreshAtMs,
+        isCopy,
       };
       const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
       return deferThen(prepare, ({ value, node }) => {

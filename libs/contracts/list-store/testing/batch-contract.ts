@@ -79,6 +79,8 @@ export function batchContract(clause: Clause, maxItems: number): void {
       const reply = list.answer(list.writeAll({ add: ['a', 'b', 'c', 'film-2'], remove: ['film-1', 'x'] }));
       expect(summary(reply)).toEqual(['added', 'added', 'LIST_FULL', 'present', 'removed', 'absent']);
       expect(list.items().slice(-3)).toEqual(['film-2', 'a', 'b']);
+      list.options = { ...list.options, isCopy: true };
+      expect(summary(list.answer(list.writeAll({ add: ['copy'] })))).toEqual(['added']);
     },
     'limits lists',
   );

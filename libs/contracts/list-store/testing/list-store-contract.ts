@@ -389,6 +389,20 @@ export function listStoreContract(
       'limits lists',
     );
 
+    clause(
+      'accepts copies beyond the item limit',
+      (list) => {
+        list.answer(list.addAll(...Array.from({ length: MAX_ITEMS }, (_, at) => `film-${at}`)));
+        list.options = { level: 'QUORUM', isCopy: true };
+        list.added('a');
+        list.answer(list.addAll('b', 'c'));
+        list.options = { level: 'QUORUM' };
+        expect(list.failure(list.write('one-more', list.add())).code).toBe('LIST_FULL');
+        expect(list.items()).toHaveLength(MAX_ITEMS + 3);
+      },
+      'limits lists',
+    );
+
     for (const applied of [true, false]) {
       clause(
         `retries a write whose reply was lost (applied: ${applied}) idempotently`,

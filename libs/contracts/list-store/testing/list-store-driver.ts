@@ -99,9 +99,11 @@ export class Watching {
 
 export class ListStoreDriver {
   /** Applied to all subsequent requests. */
-  options: Pick<WriteRequest, 'level' | 'fallback' | 'seen' | 'condition'> & { refreshAtMs?: number; forLimits?: true } = {
-    level: 'QUORUM',
-  };
+  options: Pick<WriteRequest, 'level' | 'fallback' | 'seen' | 'condition'> & {
+    refreshAtMs?: number;
+    forLimits?: true;
+    isCopy?: true;
+  } = { level: 'QUORUM' };
   table = 'favorites';
   row = 'user-7';
   readonly #harness: ListStoreHarness;
@@ -150,7 +152,11 @@ export class ListStoreDriver {
 
   addAll(...items: readonly (string | Omit<NewItem, 'value'>)[]): ReturnType<ListStore['addAll']> {
     const newItems = items.map((item) => ({ ...(typeof item === 'string' ? { item } : item), value: this.add().value }));
-    return this.#harness.store.addAll({ table: this.table, row: this.row, items: newItems }, this.#context());
+    const { isCopy } = this.options;
+    return this.#harness.store.addAll(
+      { table: this.table, row: this.row, items: newItems, ...(isCopy && { isCopy }) },
+      this.#context(),
+    );
   }
 
   addAllIfNew(...names: readonly string[]): ReturnType<ListStore['addAll']> {

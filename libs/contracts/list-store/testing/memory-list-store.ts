@@ -115,6 +115,7 @@ export class MemoryListStore implements ListStore, TableScan {
             writtenAtMs,
             writtenBeforeMs: request.writtenBeforeMs,
             refreshAtMs: request.refreshAtMs,
+            isCopy: request.isCopy,
             ...(pending && { pending: pending.delta }),
             ...(seen && { seen }),
           });

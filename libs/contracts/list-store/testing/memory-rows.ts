@@ -93,6 +93,7 @@ interface PrepareRequest extends RowRequest {
   readonly writtenAtMs?: number | undefined;
   readonly writtenBeforeMs?: number | undefined;
   readonly refreshAtMs?: number | undefined;
+  readonly isCopy?: true | undefined;
   /** Whether an add replaces the value even in a set. */
   readonly replaces?: boolean;
 }
@@ -212,7 +213,7 @@ export class MemoryRows {
     }
     if (operation.kind === 'add') {
       if (operation.value.length > VALUE_MAX_BYTES) throw new TriptychError('STORE_VALUE_TOO_LARGE', 'the value is too large');
-      if (present === undefined) this.#checkRoom(row.items.size + 1);
+      if (present === undefined && !request.isCopy) this.#checkRoom(row.items.size + 1);
       if (
         present !== undefined &&
         !replaces &&
@@ -261,7 +262,7 @@ export class MemoryRows {
         const replaces = isImport && writtenAtMs !== undefined;
         const refreshAtMs = refreshOf({ writtenAtMs }, request.refreshAtMs);
         const prepared = this.#prepare(
-          { ...rowRequest, item, writtenAtMs, refreshAtMs, replaces, operation: { kind: 'add', value } },
+          { ...rowRequest, item, writtenAtMs, refreshAtMs, replaces, isCopy: request.isCopy, operation: { kind: 'add', value } },
           row,
         );
         if (prepared.delta !== null) deltas.push(decode(prepared.delta));

@@ -71,6 +71,10 @@ const HOT_ENCODERS: Partial<Record<MessageName, (reply: never) => unknown>> = {
 const ALL_MESSAGES = Object.keys(PATTERNS) as readonly MessageName[];
 export const HOT_MESSAGES = Object.keys(HOT_ENCODERS) as readonly MessageName[];
 
+/** An application's copy is an ordinary add. Denying it would fail all of the application's dual writes during a migration. */
+const withinItemLimit = <Request extends Pick<AddAllRequest, 'isCopy'>>(request: Request, { rights }: Peer): Request =>
+  rights === undefined || request.isCopy === undefined ? request : { ...request, isCopy: undefined };
+
 export class NodeMessages {
   readonly peerCounts = new PeerMessageCounts();
 
@@ -133,7 +137,7 @@ export class NodeMessages {
   }
 
   prepare(payload: unknown, context: CallContext, peer: Peer): Observable<PrepareReply> {
-    const request = PREPARE.decodeRequest(payload);
+    const request = withinItemLimit(PREPARE.decodeRequest(payload), peer);
     return this.#admit(CALL_KINDS.prepare, request, context, peer, () => {
       const systemRights = peer.rights && this.node.systemRowOf(request)?.rights;
       if (systemRights?.includes('register')) return registerList(this.node, request, context);
@@ -143,11 +147,15 @@ export class NodeMessages {
   }
 
   prepareBatch(request: PrepareBatchRequest, context: CallContext, peer: Peer): Observable<PrepareBatchReply> {
-    return this.#admit(CALL_KINDS.prepareBatch, request, context, peer, () => this.node.prepareBatch(request, context));
+    return this.#admit(CALL_KINDS.prepareBatch, request, context, peer, () =>
+      this.node.prepareBatch(withinItemLimit(request, peer), context),
+    );
   }
 
   prepareAll(request: AddAllRequest, context: CallContext, peer: Peer): Observable<PrepareAllReply> {
-    return this.#admit(CALL_KINDS.prepareAll, request, context, peer, () => this.node.prepareAll(request, context));
+    return this.#admit(CALL_KINDS.prepareAll, request, context, peer, () =>
+      this.node.prepareAll(withinItemLimit(request, peer), context),
+    );
   }
 
   commit(payload: unknown, context: CallContext, peer: Peer): Observable<CommitReply> {

@@ -88,7 +88,7 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     item,
     ...maybe({ pending: delta }),
     ...maybe({ writtenAtMs: nowMs, writtenBeforeMs: nowMs }),
-    ...maybe({ refreshAtMs: nowMs }),
+    ...maybe({ refreshAtMs: nowMs, isCopy: true }),
     ...maybe({ condition: { spareDot: dot, forLimits: true, needsItem: true } }),
   };
   const pages = [
@@ -169,8 +169,8 @@ export function sampleMessages(cluster: TestCluster, key: RowKey, random: Seeded
     [PATTERNS.list]: pages.map((page) => binary(LIST, { ...row, limit: 10, ...page })),
     [PATTERNS.get]: [{ ...row, items: [item], isBasis: false, ...maybe({ forLimits: true }) }],
     [PATTERNS.prepare]: withKinds(operations).map((operation) => binary(PREPARE, { ...write, operation })),
-    [PATTERNS.prepareBatch]: [{ ...row, add: newItems, remove: ['four'], ...maybe({ refreshAtMs: nowMs }) }],
-    [PATTERNS.prepareAll]: [{ ...row, items: newItems, onlyIfNew: false }],
+    [PATTERNS.prepareBatch]: [{ ...row, add: newItems, remove: ['four'], ...maybe({ refreshAtMs: nowMs, isCopy: true }) }],
+    [PATTERNS.prepareAll]: [{ ...row, items: newItems, onlyIfNew: false, isCopy: true }],
     [PATTERNS.commit]: [
       binary(COMMIT, { ...row, delta }),
       binary(COMMIT, { ...row, delta: proposal, decree: random.pick(['take', 'close']) }),

@@ -17,12 +17,10 @@ const BUSY_MS = 0.5;
 export const rowOf = (user: string, list: string): RowKey => ({ table: 'user-maps', row: `${user}:${list}` });
 
 export class SharedCluster {
-  readonly cluster = testCluster();
   readonly tenants = new Map<string, Tenants>();
   readonly #handlers = new Map<string, WireHandler>();
 
-  constructor() {
-    const { cluster } = this;
+  constructor(readonly cluster = testCluster()) {
     const { clock } = cluster;
     for (const name of cluster.nodes) {
       const node = cluster.node(name);

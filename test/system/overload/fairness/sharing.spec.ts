@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FOLLOWER_PRINCIPAL, nodeId, type RowKey, serviceContext } from '@app/contracts';
+import { FOLLOWER_PRINCIPAL, nodeId, type RowKey, serviceContext, STORED_TABLES } from '@app/contracts';
+import { testCluster } from '@app/store/testing';
 import type { ReplicatedListStore } from '@app/store-client';
 import { type Call, rowOf, SharedCluster } from './shared-cluster.js';
 
@@ -32,6 +33,23 @@ function scene() {
   const [noisy, shop, gateway] = [shared.client('noisy', 'counters'), shared.client('shop', 'wishes'), shared.client()];
   return { shared, cluster, slowestMs, noisy, shop, gateway };
 }
+
+it('a copy may pass the item limit, unless an application sends it', () => {
+  const shared = new SharedCluster(
+    testCluster({ tablesOf: () => STORED_TABLES.map((table) => ({ ...table, maxItemsPerRow: 1 })) }),
+  );
+  const [noisy, gateway] = [shared.client('noisy', 'counters'), shared.client()];
+  const value = new Uint8Array(1);
+  expect(shared.outcomeOf(set(noisy, HOT))).toBe('ok');
+  const copy = { ...HOT, isCopy: true } as const;
+  const copyWith = (store: Store): string[] => [
+    shared.outcomeOf((context) => store.write({ ...copy, item: 'a', operation: { kind: 'add', value } }, context)),
+    shared.outcomeOf((context) => store.addAll({ ...copy, items: [{ item: 'b', value }] }, context)),
+    shared.cluster.run(store.writeAll({ ...copy, add: [{ item: 'c', value }] }, shared.cluster.context())).results[0]!.result,
+  ];
+  expect(copyWith(noisy)).toEqual(['LIST_FULL', 'LIST_FULL', 'rejected']);
+  expect(copyWith(gateway)).toEqual(['ok', 'ok', 'added']);
+});
 
 describe('without any setting', () => {
   it.each<[string, (store: Store, loop: number) => Call]>([

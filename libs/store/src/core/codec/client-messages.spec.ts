@@ -84,6 +84,7 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     writtenBeforeMs: fc.constant(undefined),
     refreshAtMs: fc.constant(undefined),
     condition: fc.constant(undefined),
+    isCopy: fc.constant(undefined),
   }),
   reply: messageOf<PrepareReply>({
     ...rowReply,

@@ -55,7 +55,8 @@ export const LATER_FIELDS = {
       (writer, dateMs) => writer.varint(dateMs),
       (reader) => reader.varint(),
     )
-    .add(5, 'condition', writeCondition, readCondition),
+    .add(5, 'condition', writeCondition, readCondition)
+    .add(6, 'isCopy', writeTrue, readTrue),
   prepareReply: new OptionalFields<PrepareReply>()
     .add(1, 'isLimited', writeTrue, readTrue)
     .add(2, 'knowsLimits', writeTrue, readTrue)
@@ -137,6 +138,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         writtenBeforeMs: undefined,
         refreshAtMs: undefined,
         condition: undefined,
+        isCopy: undefined,
       }),
     ),
   encodeReply: (reply) => {

@@ -42,6 +42,7 @@ export class BatchPreparation {
     const foundAt = (at: number): FoundItem => foundItem(read.value[at]!, read.row, schema);
     const newItems = names.filter((_, at) => at < add.length && !isHeld[at]);
     let room = single.roomFor(key, schema, newItems) + isHeld.slice(add.length).filter(Boolean).length;
+    if (request.isCopy === true) room = Infinity;
     if (isAllOrNothing && newItems.length > Math.max(0, room)) throw listFull(schema);
 
     const removals = remove.map((item, index): PreparedItem => {

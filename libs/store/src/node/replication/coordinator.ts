@@ -225,13 +225,14 @@ export class Coordinator {
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
     const resolved = resolveWrite(request, this.ports);
     refuseLevel(resolved.level === 'ANY', 'ANY is not supported for batch adds');
-    const { table, row, items, onlyIfNew = false } = request;
+    const { table, row, items, isCopy, onlyIfNew = false } = request;
     this.ports.admission.checkRoom(request, resolved.level, true);
     const names = items.map(({ item }) => item);
     this.#readBatch(call, request, names, resolved, context, (read) => {
       const { achieved } = this.#basisOf(resolved, read);
       if (onlyIfNew && read.value.some((versions) => versions.some(isCell))) return call.answer({ achieved, deltas: [] });
-      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, { ...resolved, isImport: true }, read, true);
+      const adds = { table, row, add: items, remove: [], isCopy };
+      const batch = this.#batches.prepare(adds, { ...resolved, isImport: true }, read, true);
       const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
       call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });

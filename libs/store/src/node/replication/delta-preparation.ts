@@ -85,7 +85,7 @@ export class DeltaPreparation {
    * @param atQuorum the item as read at a quorum, or null if there was no read. An add relies only on this result, because state
    *   that only this replica holds may still be lost.
    * @param latest the item's latest local versions, if the caller has just read them
-   * @param hasRoom whether the caller has already found room for a new item
+   * @param hasRoom whether a new item is known to be within the item limit, or is exempt from it
    */
   prepare(
     request: PrepareRequest,
@@ -93,7 +93,7 @@ export class DeltaPreparation {
     uncertain: PendingWrites,
     atQuorum: FoundItem | null,
     latest?: readonly LiveDelta[],
-    hasRoom = false,
+    hasRoom = request.isCopy === true,
   ): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = resolved;
