@@ -91,7 +91,8 @@ export class ListChanges {
       } catch (error) {
         if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
         this.fullLists++;
-        this.output.warn(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
+        const verb = this.isDryRun ? 'would' : 'could';
+        this.output.warn(`${row.key.table} of ${row.key.row}: ${verb} not restore all items: ${error.message}`);
       }
     });
   }

@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
-import { TriptychError, type CallContext, type Item, type Operation } from '@app/contracts';
+import { SYSTEM_TABLE, TriptychError, type CallContext, type Item, type Operation } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { plainOutput } from '@app/terminal';
 import { SimClock } from '@app/time';
-import { concatMap, firstValueFrom, from, map } from 'rxjs';
+import { concatMap, firstValueFrom, from, map, of } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
 import { ListChanges } from './list-changes.js';
-import { putBack, type RowToFill } from './put-back.js';
+import { putBack, type RowToFill, wholeRow } from './put-back.js';
 
 const key = { table: 'favorites', row: 'ann' };
 const context: CallContext = {
@@ -69,6 +69,39 @@ it('adds an item last if its neighbour is removed in the meantime', async () => 
     1,
   );
   expect(await list()).toEqual(['dune=now', 'brazil=brazil']);
+});
+
+it('restores a list that had passed the item limit, but makes no list longer than that', async () => {
+  store = new MemoryListStore(new SimClock(), { maxItems: 1 });
+  const row = (...names: string[]): RowToFill => wholeRow({ items: () => itemsOf(...names) }, key);
+  expect(await added(store, row('alien', 'brazil'))).toBe(2);
+  await expect(added(store, row('contact', 'dune', 'fargo'))).rejects.toMatchObject({ code: 'LIST_FULL' });
+  expect(await list()).toEqual(['contact=contact', 'alien=alien', 'brazil=brazil']);
+});
+
+it('restores the record of an erasure although its row has filled up since', async () => {
+  store = new MemoryListStore(new SimClock(), { maxItems: 1 });
+  const records = { table: SYSTEM_TABLE, row: 'erasures.7' };
+  for (const user of ['ann', 'bob']) expect(await added(store, wholeRow({ items: () => itemsOf(user) }, records))).toBe(1);
+});
+
+it('finds in a dry run that a list would be full', async () => {
+  const present = itemsOf(...Array.from({ length: 9_999 }, (_, at) => `film-${at}`));
+  const nearlyFull = { list: () => of({ items: present, more: false }) } as unknown as MemoryListStore;
+  const printed: string[] = [];
+  const changes = new ListChanges(
+    true,
+    plainOutput((line) => printed.push(line)),
+  );
+  const rows = function* (): Generator<RowToFill> {
+    yield wholeRow({ items: () => itemsOf('alien', 'brazil') }, key);
+  };
+  await changes.apply(rows(), (row, options) => putBack(nearlyFull, row, options));
+  expect([changes.fullLists, ...printed]).toEqual([
+    1,
+    'favorites of ann: would put back alien',
+    'favorites of ann: would not restore all items: a list holds at most 10000 items',
+  ]);
 });
 
 it('continues with all other lists if some have no room, and names those', async () => {

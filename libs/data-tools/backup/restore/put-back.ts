@@ -8,6 +8,7 @@
 import { lastValueFrom } from 'rxjs';
 import { STORED_TABLES, TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import { isErasureRow } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, isErasedMember, readList, skippedMember, type Change, type ChangeOptions } from './list-changes.js';
 
@@ -17,6 +18,8 @@ export interface RowToFill {
   readonly items: readonly Item[];
   /** The items to put back if they are missing. */
   readonly wanted: ReadonlySet<string>;
+  /** The length up to which the row may grow regardless of the item limit. Default: 0. */
+  readonly exemptLength?: number;
 }
 
 interface PutBackOptions extends ChangeOptions {
@@ -24,19 +27,25 @@ interface PutBackOptions extends ChangeOptions {
   readonly ifChanged?: 'keep' | 'overwrite' | undefined;
 }
 
-/** The value of a set's item never changes. */
-const hasOverwrites = (key: RowKey): boolean =>
-  STORED_TABLES.some(({ name, siblings }) => name === key.table && siblings === 'latest');
+const tableOf = (key: RowKey) => STORED_TABLES.find(({ name }) => name === key.table)!;
 
-export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
+/** The value of a set's item never changes. */
+const hasOverwrites = (key: RowKey): boolean => tableOf(key).siblings === 'latest';
+
+/** A row may become as long as it was in the backup. Nobody can make room among the erasure records, so they always fit. */
+export function wholeRow(rows: Pick<RestoredRows, 'items'>, key: RowKey): RowToFill {
   const items = rows.items(key);
-  return { key, items, wanted: new Set(items.map(({ item }) => item)) };
+  const exemptLength = isErasureRow(key) ? Infinity : items.length;
+  return { key, items, wanted: new Set(items.map(({ item }) => item)), exemptLength };
 }
 
-/** If called again after a failure, continues with the items that are still missing. */
+/**
+ * If called again after a failure, continues with the items that are still missing.
+ * @throws TriptychError LIST_FULL, also in a dry run; any other error from the store
+ */
 export async function putBack(
   store: Pick<ListStore, 'list' | 'write'>,
-  { key, items, wanted }: RowToFill,
+  { key, items, wanted, exemptLength = 0 }: RowToFill,
   options: PutBackOptions,
 ): Promise<void> {
   if (wanted.size === 0) return;
@@ -47,7 +56,10 @@ export async function putBack(
     const kind = wanted.has(item) ? changeOf(key, found, present.get(item), options) : undefined;
     if (kind === 'skip') options.warn(skippedMember(key, item));
     if (kind === 'put back' || kind === 'overwrite') {
-      if (!options.isDryRun) await add(store, key, found, previous === null ? 'first' : { after: previous });
+      const isExempt = present.size < exemptLength;
+      const placement = previous === null ? 'first' : { after: previous };
+      if (!options.isDryRun) await add(store, { ...key, ...(isExempt && { isCopy: true }) }, found, placement);
+      else if (kind === 'put back' && !isExempt) requireRoom(key, present.size);
       present.set(item, found);
     }
     if (kind !== undefined) options.onChange({ key, item, kind });
@@ -62,14 +74,24 @@ function changeOf(key: RowKey, then: Item, now: Item | undefined, options: PutBa
   return now === undefined ? 'put back' : ifChanged;
 }
 
-async function add(store: Pick<ListStore, 'write'>, key: RowKey, found: Item, placement?: Placement): Promise<void> {
+function requireRoom(key: RowKey, length: number): void {
+  const max = tableOf(key).maxItemsPerRow;
+  if (length >= max) throw new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });
+}
+
+async function add(
+  store: Pick<ListStore, 'write'>,
+  row: RowKey & { readonly isCopy?: true },
+  found: Item,
+  placement?: Placement,
+): Promise<void> {
   const { item, value, writtenAtMs } = found;
   const operation = { kind: 'add', value, ...(placement !== undefined && { placement }) } as const;
   try {
-    await lastValueFrom(store.write({ ...key, item, operation, writtenAtMs, level: 'QUORUM' }, callContext()));
+    await lastValueFrom(store.write({ ...row, item, operation, writtenAtMs, level: 'QUORUM' }, callContext()));
   } catch (error) {
     // The user has removed that neighbour in the meantime.
     if (!(error instanceof TriptychError && error.code === 'NEIGHBOUR_NOT_FOUND') || placement === undefined) throw error;
-    await add(store, key, found);
+    await add(store, row, found);
   }
 }

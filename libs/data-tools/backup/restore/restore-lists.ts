@@ -230,7 +230,8 @@ async function change<Row extends { readonly key: RowKey }>(
   if (omissions !== '' && !isEmpty) output.warn(omissions);
   const failures = [
     omissions !== '' && isEmpty && `restored nothing: ${omissions}`,
-    fullLists > 0 && `${counted(fullLists, 'list has', 'lists have')} no room for all restored items; the others are complete`,
+    fullLists > 0 &&
+      `${counted(fullLists, 'list has', 'lists have')} no room for all restored items${isDryRun ? '' : '; the others are complete'}`,
     lists.remedy,
   ].filter(Boolean);
   if (failures.length > 0) throw new CommandError(failures.join('\n'));
