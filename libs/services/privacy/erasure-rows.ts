@@ -85,8 +85,12 @@ export const ROW_LIMIT: { readonly items: number } = {
   items: STORED_TABLES.find(({ name }) => name === SYSTEM_TABLE)!.maxItemsPerRow,
 };
 
-/** The margin allows for adds that were in flight when the row rejected one, and for Cassandra's count, which is an estimate. */
-export const mayHaveOverflowed = (itemCount: number): boolean => itemCount >= 0.99 * ROW_LIMIT.items;
+/**
+ * The margin allows for adds that were in flight when the row rejected one. Cassandra's estimate needs a far wider margin: a late
+ * write sets it back by all the items that overtook that write, such as a migration's batches, and no add corrects it in a full row.
+ */
+export const mayHaveOverflowed = (itemCount: number, isEstimate = false): boolean =>
+  itemCount >= (isEstimate ? 0.1 : 0.99) * ROW_LIMIT.items;
 
 /** Overflow rows continue the numbering, so every rule for the rows `erasures.N` applies to them. */
 function overflowRow({ table, row }: RowKey, index: number): RowKey {

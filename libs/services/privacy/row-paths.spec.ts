@@ -1,5 +1,5 @@
 /** Erasures after the row of their records is full. */
-import { throwError } from 'rxjs';
+import { concatMap, Subject, throwError } from 'rxjs';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { CassandraListStore, MemoryPartitions } from '@app/cassandra-store/testing';
 import { type Item, PATTERNS, type RowKey, STORED_TABLES, TriptychError } from '@app/contracts';
@@ -9,7 +9,7 @@ import { type TestCluster, testCluster, testRegions } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
 import { ErasedInBackup } from './erased-in-backup.js';
-import { erasedAt, listSweeps, openErasures } from './erasure-records.js';
+import { erasedAt, listSweeps, openErasures, recordErasure } from './erasure-records.js';
 import { nextRowOf, recordRowOf, ROW_LIMIT, sweptRowOf } from './erasure-rows.js';
 import { ErasureTimes } from './erasure-times.js';
 import { fillRow } from './testing/fill-row.js';
@@ -49,6 +49,21 @@ describe.each<[string, (clock: SimClock) => ListStore]>([
     expect(user.run(new ErasureTimes(user.store, clock, user.context).of('ann/favorites'))).toBe(erasure.erasedAtMs);
     expect(() => user.add('alien', { ageMs: 3_600_000 })).toThrow('the list was erased after this change was made');
   });
+});
+
+it("a look-up does not trust Cassandra's count, which a late write can set back", () => {
+  const [clock, partitions, arrival$] = [new SimClock(), new MemoryPartitions(), new Subject<null>()];
+  const storeAt = (aheadMs: number): ListStore =>
+    new CassandraListStore({ partitions, tables: TABLES, clock: clock.at(() => aheadMs), random: new SeededRandom(1) });
+  const user = new TestUser({ store: storeAt(0) }, clock);
+  fill(user, FIRST, ROW_ITEMS - 2);
+  const write = partitions.write.bind(partitions);
+  vi.spyOn(partitions, 'write').mockImplementationOnce((...call) => arrival$.pipe(concatMap(() => write(...call))));
+  recordErasure(storeAt(1_000), { user: 'ann/favorites', erasedAtMs: 1 }, user.context).subscribe();
+  fill(user, FIRST);
+  const { erasedAtMs } = user.erase();
+  arrival$.next(null);
+  expect(recordOf(user)).toBe(erasedAtMs);
 });
 
 it('a look-up reads one row, and one more for each full row on its path', () => {
@@ -159,5 +174,37 @@ describe('data format 11', () => {
     world.advance(10_000);
     addOverflow(inUs);
     expect(formatsOf(world.region('eu'))).toEqual([11, 11, 11]);
+  });
+
+  it('must be active in a region that is linked later, before that region receives an overflow row', () => {
+    let isEuropeEarlier = true;
+    const world = testRegions({
+      regions: ['us', 'eu'],
+      linked: false,
+      cluster: (name) => ({
+        zones: ['a'],
+        replicationFactor: 1,
+        settings: { hasEarlierCallers: () => name === 'eu' && isEuropeEarlier },
+      }),
+    });
+    addOverflow(new TestUser(clientOf(world.region('us')), world.clock));
+    world.link('us', 'eu');
+    const recordsInEurope = (): number => {
+      world.advance(120_000);
+      const europe = world.region('eu');
+      return europe.node(europe.nodes[0]!).rows.itemNames(SECOND).length;
+    };
+    expect(recordsInEurope()).toBe(0);
+    isEuropeEarlier = false;
+    expect(recordsInEurope()).toBe(1);
+  });
+
+  it('is activated by a write that a restore replays', () => {
+    const cluster = testCluster({ zones: ['a'], replicationFactor: 1 });
+    const { store } = clientOf(cluster);
+    const write = { ...SECOND, item: 'ann', operation: { kind: 'add', value: new Uint8Array(1) } } as const;
+    const { delta } = cluster.run(store.prepare(write, cluster.context()));
+    cluster.run(store.write({ ...write, pending: { ...write, delta: delta!, result: null } }, cluster.context()));
+    expect(formatsOf(cluster)).toEqual([11]);
   });
 });

@@ -28,8 +28,8 @@ export function readPath(
   const key = { table: request.table, row: request.row };
   // `forLimits` asks for the size of the row.
   return defer(() => store.get({ ...request, forLimits: true }, context())).pipe(
-    concatMap(({ items, total, estimatedTotal = total ?? 0 }) => {
-      const rest$ = mayHaveOverflowed(estimatedTotal)
+    concatMap(({ items, total, estimatedTotal }) => {
+      const rest$ = mayHaveOverflowed(total ?? estimatedTotal ?? 0, total === undefined)
         ? readPath(store, { ...request, ...nextRowOf(key, subject) }, subject, context)
         : of([]);
       return rest$.pipe(map((rest) => [{ key, items: items.filter((item) => item !== null) }, ...rest]));

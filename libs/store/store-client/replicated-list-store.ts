@@ -221,9 +221,9 @@ export class ReplicatedListStore implements ListStore, TableScan {
     });
   }
 
-  /** Activates the data format that the row needs. A retry has done so in its first attempt. */
-  #inFormat<T>(request: RowKey & { readonly pending?: unknown }, context: CallContext, write$: Observable<T>): Observable<T> {
-    if (!isOverflowRow(request) || request.pending !== undefined) return write$;
+  /** Activates the data format that the row needs. So does a retry, because a restore replays the writes of a backup as retries. */
+  #inFormat<T>(request: RowKey, context: CallContext, write$: Observable<T>): Observable<T> {
+    if (!isOverflowRow(request)) return write$;
     const members = (): readonly RingMember[] => {
       const { ring } = this.ring;
       if (ring === null) throw ringUnknown();

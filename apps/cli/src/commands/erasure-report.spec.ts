@@ -16,6 +16,11 @@ it('shows an erasure as purged only after a purge that began after its sweep', (
   expect(lines.slice(1).join('\n')).toMatch(/complete +purged\n.*purge due by 1970.*\n.*not purged\nbob still has 2 items/);
 });
 
+it("uses a user's latest sweep, although two rows hold one", () => {
+  const earlier = { ...sweep('ann', 900), erasedAtMs: 800 };
+  expect(erasureReport([erasure('ann')], [sweep('ann', 4_000, 2), earlier], null).views).toMatchObject([{ keptItems: 2 }]);
+});
+
 it('says why a purge cannot be confirmed, and claims none without store nodes', () => {
   const blocked = { purgedBeforeMs: 0, withinMs: 60_000, obstacles: ['c1 does not respond.'] };
   expect(erasureReport([erasure('ann')], [], blocked).lines.join()).toMatch(/not purged,No purge can be confirmed: c1/);

@@ -19,7 +19,8 @@ export function erasureReport(
   purge: PurgeStatus | null,
 ): { readonly views: ErasureState[]; readonly lines: string[] } {
   if (erasures.length === 0) return { views: [], lines: ['No user has been erased.'] };
-  const sweepOf = new Map(sweeps.map((sweep) => [sweep.user, sweep]));
+  // Two regions can put a user's results into different overflow rows.
+  const sweepOf = new Map(sweeps.toSorted((a, b) => a.erasedAtMs - b.erasedAtMs).map((sweep) => [sweep.user, sweep]));
   const views = erasures.map((erasure): ErasureState => {
     const sweep = sweepOf.get(erasure.user);
     // Older releases and restores record no sweep.

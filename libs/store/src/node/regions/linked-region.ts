@@ -5,9 +5,9 @@
  * Calls bypass PeerCalls, because local epochs, clocks and failure verdicts must not depend on another region (G8).
  */
 import { Subscription } from 'rxjs';
-import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
+import { isOverflowRow, TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { repeat, type Cancel, type Clock, type Random } from '@app/time';
-import { ROW_FEATURES, featureOf } from '../../core/membership/features.js';
+import { featureOf, OVERFLOW_FEATURE, ROW_FEATURES } from '../../core/membership/features.js';
 import type { Contact, RegionLink } from '../../core/membership/membership.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
 import { isJoining } from '../../core/regions/region-change.js';
@@ -124,15 +124,17 @@ export class LinkedRegion {
   }
 
   /** Returns whether the region can store the deltas. It activates their features once it learns that this region has done so. */
-  accepts(deltas: readonly Delta[]): boolean {
-    return deltas.map(featureOf).every((feature) => feature === null || this.#ring?.features?.includes(feature));
+  accepts(key: RowKey, deltas: readonly Delta[]): boolean {
+    const has = (feature: string | null): boolean => feature === null || this.#ring?.features?.includes(feature) === true;
+    return deltas.map(featureOf).every(has) && (!isOverflowRow(key) || has(OVERFLOW_FEATURE));
   }
 
   /** @throws TriptychError STORE_QUORUM_UNAVAILABLE if the region cannot store the difference yet */
-  encode(difference: RowDifference): Uint8Array {
-    if (this.accepts(difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions))
+  encode(key: RowKey, difference: RowDifference): Uint8Array {
+    if (this.accepts(key, difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions))
       return encodeDifference(difference);
-    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${this.name} has not activated field updates or upserts`, {
+    const lacking = isOverflowRow(key) ? OVERFLOW_FEATURE : 'field updates or upserts';
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${this.name} has not activated ${lacking}`, {
       needed: 1,
       alive: 0,
     });

@@ -127,7 +127,7 @@ export class PullSource {
     const rejection = this.ports.answers.rowRejection(key);
     if (rejection !== null) throw rejection;
     const difference = this.ports.rows.difference(key, decodeKnowledge(knowledge));
-    return difference && from.encode(difference);
+    return difference && from.encode(key, difference);
   }
 
   #checkVote(slots: Uint8Array): void {

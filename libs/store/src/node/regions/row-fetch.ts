@@ -77,7 +77,7 @@ export class RowFetch {
     const key = namesOf({ table, row });
     const part$ = this.#askAnyReplica(region, context, () => {
       const knowledge = encodeKnowledge(this.ports.rows.header(key));
-      const pushed = difference && { difference: region.encode(difference) };
+      const pushed = difference && { difference: region.encode(key, difference) };
       return { kind: 'fetch', table, row, knowledge, ...session, ...pushed, ...(level && { level }) };
     }).pipe(concatMap((reply) => this.#take(key, reply)));
     return part$.pipe(
@@ -168,7 +168,7 @@ export class RowFetch {
         const key = namesOf(request);
         const difference = rows.difference(key, decodeKnowledge(request.knowledge));
         const knowledge = encodeKnowledge(rows.header(key));
-        return { kind: 'fetched', knowledge, seen: reply.seen, difference: difference && from.encode(difference) };
+        return { kind: 'fetched', knowledge, seen: reply.seen, difference: difference && from.encode(key, difference) };
       }),
     );
   }

@@ -61,7 +61,7 @@ export class Shipping {
     const bytes = encodeWrite({ key, deltas });
     // Each local replica prefers a different replica in the other region, which spreads the work there.
     const lane = view.replicasOf(key).filter((node) => node < view.self).length;
-    for (const [region, outbox] of this.#outboxes) if (region.accepts(deltas)) outbox.add({ table, row }, bytes, lane);
+    for (const [region, outbox] of this.#outboxes) if (region.accepts(key, deltas)) outbox.add({ table, row }, bytes, lane);
   }
 
   /** Waits until the outboxes of all reachable regions are empty, or for two seconds. For graceful shutdown. */
