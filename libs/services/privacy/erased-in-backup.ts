@@ -19,17 +19,16 @@ import {
 import {
   type Erasure,
   isErasureRow,
-  latestErasures,
   nextRowOf,
   OPEN_ROWS,
   type OpenErasure,
   openErasureIn,
   recordIn,
   recordNameOf,
-  recordRowOf,
   recordValue,
   ROW_LIMIT,
 } from './erasure-rows.js';
+import { LatestErasures } from './latest-erasures.js';
 import { coveringSubjects, isRowOfSubject, partsOfSubject, subjectOfRow } from './subjects.js';
 
 export interface BackupRows {
@@ -51,21 +50,29 @@ interface RowEdit {
 type AddedItem = Item & { readonly addedAtMs: number };
 
 /** A stopped node may hold an overflow row but not the full row before it, so the rows are found by name. */
-const recordsIn = (rows: BackupRows): Erasure[] =>
-  [...rows.rowsOf(SYSTEM_TABLE, 'erasures.')].filter(isErasureRow).flatMap((key) => rows.items(key).map(recordIn));
+const recordsIn = (rows: BackupRows): Iterable<Erasure> =>
+  [...rows.rowsOf(SYSTEM_TABLE, 'erasures.')]
+    .values()
+    .filter(isErasureRow)
+    .flatMap((key) => rows.items(key).map(recordIn));
 const openIn = (rows: Pick<BackupRows, 'items'>): OpenErasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
 
-/** Returns the erasures that a backup has, open or closed. A user can appear more than once. */
-export const erasuresIn = (rows: BackupRows): Erasure[] => [...recordsIn(rows), ...openIn(rows)];
+/** Adds the erasures that a backup has, open or closed, to `found`, and returns it. */
+export function erasuresIn(rows: BackupRows, found = new LatestErasures()): LatestErasures {
+  for (const source of [recordsIn(rows), openIn(rows)]) for (const erasure of source) found.add(erasure);
+  return found;
+}
 
 export class ErasedInBackup {
   /** The time of each user's latest erasure, according to the backup and to all other sources. */
-  readonly latest: ReadonlyMap<string, number>;
+  readonly latest: Pick<LatestErasures, 'get'> = { get: (user) => this.#unrecorded.get(user) ?? this.#recorded.get(user) };
   /** The users who had items that were left out. */
   readonly leftOut = new Set<string>();
-  readonly #recorded: ReadonlyMap<string, number>;
+  readonly #recorded: LatestErasures;
+  /** The erasures from all sources that are later than the backup's records. */
+  readonly #unrecorded: LatestErasures;
   readonly #open: ReadonlyMap<string, readonly OpenErasure[]>;
-  readonly #following: ReadonlyMap<string, number>;
+  readonly #following: LatestErasures;
 
   /**
    * @param atMs the time of the backup's state
@@ -76,13 +83,20 @@ export class ErasedInBackup {
     private readonly rows: BackupRows,
     private readonly atMs: number,
     known: Iterable<Erasure>,
-    following: readonly Erasure[] = [],
+    following: Iterable<Erasure> = [],
   ) {
-    const [recorded, open] = [recordsIn(rows), openIn(rows)];
-    this.#recorded = latestErasures(recorded);
+    const open = openIn(rows);
+    this.#recorded = new LatestErasures(recordsIn(rows));
     this.#open = Map.groupBy(open, ({ user }) => user);
-    this.#following = latestErasures(following);
-    this.latest = latestErasures(known, following, recorded, open);
+    const unrecorded = (erasures: Iterable<Erasure>): Iterable<Erasure> =>
+      Iterator.from(erasures).filter((one) => this.#recorded.lacks(one));
+    this.#following = new LatestErasures(unrecorded(following));
+    this.#unrecorded = new LatestErasures(unrecorded(known), this.#following, unrecorded(open));
+  }
+
+  /** Whether no source knows of any erasure. */
+  get isEmpty(): boolean {
+    return this.#recorded.size + this.#unrecorded.size === 0;
   }
 
   /** Returns the date before which the user's items in the backup are erased: 0 for none, and Infinity for all of them. */
@@ -118,24 +132,25 @@ export class ErasedInBackup {
 
   /** Yields the edits that remove the erased items, and then those that add the records which the backup lacks. */
   *edits(): Generator<RowEdit> {
-    const unrecorded: Erasure[] = [];
-    for (const [user, erasedAtMs] of this.latest) {
-      if (erasedAtMs > (this.#recorded.get(user) ?? 0)) unrecorded.push({ user, erasedAtMs });
-      const removeBeforeMs = this.cutoffOf(user);
-      const bases = (this.#open.get(user) ?? []).flatMap((open) => open.bases ?? []);
-      for (const key of removeBeforeMs === 0 && bases.length === 0 ? [] : backupRowsOfUser(this.rows, user)) {
-        const removeWithin = bases.flatMap(({ table, row, within }) => (table === key.table && row === key.row ? within : []));
-        const count = this.rows.items(key).length;
-        yield { key, removeBeforeMs, removeWithin };
-        // The edit has been applied by now.
-        if (this.rows.items(key).length < count) this.leftOut.add(user);
-      }
+    for (const { user } of this.#unrecorded) yield* this.#erase(user);
+    for (const user of this.#open.keys()) if (this.#unrecorded.get(user) === undefined) yield* this.#erase(user);
+    for (const [key, erasures] of this.#unrecorded.byRow()) yield* this.#record(key, erasures);
+  }
+
+  *#erase(user: string): Generator<RowEdit> {
+    const removeBeforeMs = this.cutoffOf(user);
+    const bases = (this.#open.get(user) ?? []).flatMap((open) => open.bases ?? []);
+    for (const key of removeBeforeMs === 0 && bases.length === 0 ? [] : backupRowsOfUser(this.rows, user)) {
+      const removeWithin = bases.flatMap(({ table, row, within }) => (table === key.table && row === key.row ? within : []));
+      const count = this.rows.items(key).length;
+      yield { key, removeBeforeMs, removeWithin };
+      // The edit has been applied by now.
+      if (this.rows.items(key).length < count) this.leftOut.add(user);
     }
-    for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user))) yield* this.#record(key, erasures);
   }
 
   /** Puts the records into a row, and those that do not fit into its overflow rows. */
-  *#record(key: RowKey, erasures: readonly Erasure[]): Generator<RowEdit> {
+  *#record(key: RowKey, erasures: Iterable<Erasure>): Generator<RowEdit> {
     const names = new Set(this.rows.items(key).map(({ item }) => item));
     let room = ROW_LIMIT.items - names.size;
     const { fitting = [], others = [] } = Object.groupBy(erasures, ({ user }) =>

@@ -1,10 +1,9 @@
 /** Reads and writes the items that erasure-rows.ts describes. Everything here fails with the errors of the store. */
-import { catchError, concatMap, defer, from, map, type Observable, of, toArray } from 'rxjs';
+import { catchError, concatMap, defer, from, map, type Observable, of, reduce, toArray } from 'rxjs';
 import { type ListStore, type ListStoreRequest, readList } from '@app/list-store';
 import type { Random } from '@app/time';
 import {
   type Erasure,
-  latestErasures,
   OPEN_ROWS,
   type OpenErasure,
   openErasureIn,
@@ -21,6 +20,7 @@ import {
   sweptRowOf,
   sweptValue,
 } from './erasure-rows.js';
+import { LatestErasures } from './latest-erasures.js';
 import type { NextContext, RowReader } from './read-row.js';
 import { isFull, type PathRow, readPath, readTrees, writeToPath } from './row-paths.js';
 import { coveringSubjects } from './subjects.js';
@@ -119,20 +119,30 @@ export interface ListedErasure extends Erasure {
   readonly isOpen: boolean;
 }
 
-/** Emits the latest erasure of every erased user, oldest first. Needs memory for all of them. */
-export function listErasures(store: RowReader, context: NextContext): Observable<ListedErasure[]> {
-  const recorded$ = readTrees(store, RECORD_ROWS, context).pipe(map(recordIn), toArray());
-  // Read the open erasures first. An erasure that is closed in the meantime then has its record.
+/** Adds the records to the open erasures. Read those first: an erasure that is closed in the meantime then has its record. */
+const withRecords = (store: RowReader, open: readonly Erasure[], context: NextContext): Observable<LatestErasures> =>
+  readTrees(store, RECORD_ROWS, context).pipe(reduce((all, item) => all.add(recordIn(item)), new LatestErasures(open)));
+
+/** Emits the latest erasure of every erased user. */
+export const readErasures = (store: RowReader, context: NextContext): Observable<LatestErasures> =>
+  openErasures(store, context).pipe(concatMap((open) => withRecords(store, open, context)));
+
+/**
+ * Like `readErasures`, as an array with the oldest erasure first.
+ * @param checkCount throws if the caller cannot hold that many erasures in the heap
+ */
+export function listErasures(
+  store: RowReader,
+  context: NextContext,
+  checkCount?: (count: number) => void,
+): Observable<ListedErasure[]> {
   return openErasures(store, context).pipe(
     concatMap((open) =>
-      recorded$.pipe(
-        map((recorded) => {
-          const unswept = latestErasures(open);
-          return Array.from(latestErasures(recorded, open), ([user, erasedAtMs]) => ({
-            user,
-            erasedAtMs,
-            isOpen: unswept.has(user),
-          }));
+      withRecords(store, open, context).pipe(
+        map((all) => {
+          checkCount?.(all.size);
+          const unswept = new Set(open.map(({ user }) => user));
+          return Array.from(all, ({ user, erasedAtMs }) => ({ user, erasedAtMs, isOpen: unswept.has(user) }));
         }),
       ),
     ),

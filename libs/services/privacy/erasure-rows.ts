@@ -144,14 +144,6 @@ export function openErasureIn({ item: id, value, writtenAtMs }: Item): OpenErasu
   return { id, user, erasedAtMs, isPartial, bases: rows };
 }
 
-/** Returns the time of each user's latest erasure. */
-export function latestErasures(...sources: readonly Iterable<Erasure>[]): Map<string, number> {
-  const latest = new Map<string, number>();
-  for (const source of sources)
-    for (const { user, erasedAtMs } of source) latest.set(user, Math.max(erasedAtMs, latest.get(user) ?? 0));
-  return latest;
-}
-
 interface Fields extends SweptErasure, Pick<OpenErasure, 'isPartial'> {
   readonly wallMs: number;
   readonly bases?: readonly (readonly [table: string, row: string, ...within: string[]])[];

@@ -1,11 +1,12 @@
 /** Export and erasure of the data of users and groups, and the names of the stored lists, over any ListStore. See libs/services/privacy/README.md. */
 export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
-export { erasedAt, type ListedErasure, listErasures, listSweeps } from './erasure-records.js';
+export { erasedAt, type ListedErasure, listErasures, listSweeps, readErasures } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow, type SweptErasure } from './erasure-rows.js';
 export { ErasureTimes } from './erasure-times.js';
 export { exportUser } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';
+export { LatestErasures } from './latest-erasures.js';
 export {
   BUILT_IN_LISTS,
   declarationsIn,

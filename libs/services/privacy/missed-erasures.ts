@@ -2,11 +2,12 @@
  * Applies erasures to a region that missed them while it was unlinked. No sweep does that, because each erasure was closed when the
  * linked regions had nothing left, and its bases lack the writes that only the unlinked region has. Dates must decide instead.
  */
-import { concatMap, count, filter, from, map, mergeMap, type Observable } from 'rxjs';
+import { concatMap, count, filter, from, mergeMap, type Observable } from 'rxjs';
 import { DECLARED_LIST_TABLES, type RowKey } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
-import { listErasures } from './erasure-records.js';
-import { type Erasure, latestErasures } from './erasure-rows.js';
+import { readErasures } from './erasure-records.js';
+import type { Erasure } from './erasure-rows.js';
+import { LatestErasures } from './latest-erasures.js';
 import { rowsOfUser } from './list-registry.js';
 import type { NextContext } from './read-row.js';
 
@@ -16,7 +17,7 @@ const ERASURES_AT_ONCE = 8;
  * For each erasure that the store has no record of, removes the items that are dated before it. Emits the number of those erasures.
  * It records nothing, so that a repetition after a failure skips nothing. Fails with the errors of the store.
  */
-export function applyMissedErasures(store: ListStore, erasures: readonly Erasure[], context: NextContext): Observable<number> {
+export function applyMissedErasures(store: ListStore, erasures: Iterable<Erasure>, context: NextContext): Observable<number> {
   const removeBefore = (key: RowKey, writtenBeforeMs: number): Observable<unknown> =>
     readList(store, key, context).pipe(
       concatMap((items) => items),
@@ -32,10 +33,14 @@ export function applyMissedErasures(store: ListStore, erasures: readonly Erasure
       concatMap((key) => removeBefore(key, erasedAtMs)),
       count(),
     );
-  return listErasures(store, context).pipe(
-    map((known) => latestErasures(known)),
-    concatMap((known) => from(erasures.filter(({ user, erasedAtMs }) => (known.get(user) ?? 0) < erasedAtMs))),
-    mergeMap(apply, ERASURES_AT_ONCE),
+  const applyUnknown = (some: Iterable<Erasure>, known: LatestErasures): Observable<unknown> =>
+    from(some).pipe(
+      filter((erasure) => known.lacks(erasure)),
+      mergeMap(apply, ERASURES_AT_ONCE),
+    );
+  // `mergeMap` queues its whole input, so it gets one group at a time.
+  return readErasures(store, context).pipe(
+    concatMap((known) => from(LatestErasures.from(erasures).byRow()).pipe(concatMap(([, some]) => applyUnknown(some, known)))),
     count(),
   );
 }

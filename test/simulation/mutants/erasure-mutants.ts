@@ -215,8 +215,8 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'restore-drops-records',
     breaks: 'a restored cluster keeps the erasure records',
     file: 'libs/services/privacy/erased-in-backup.ts',
-    find: 'unrecorded.push({ user, erasedAtMs })',
-    replace: 'unrecorded.length = 0',
+    find: 'of this.#unrecorded.byRow())',
+    replace: 'of new LatestErasures().byRow())',
     foundBy: SEEDS,
   },
   {

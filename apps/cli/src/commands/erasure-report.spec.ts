@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { erasureReport } from './erasure-report.js';
+import { erasureReport, requireMemory } from './erasure-report.js';
 
 const erasure = (user: string, isOpen = false) => ({ user, erasedAtMs: 1_000, isOpen });
 const sweep = (user: string, sweptAtMs: number, keptItems = 0) => ({ user, erasedAtMs: 1_000, sweptAtMs, keptItems });
@@ -19,6 +19,12 @@ it('shows an erasure as purged only after a purge that began after its sweep', (
 it("uses a user's latest sweep, although two rows hold one", () => {
   const earlier = { ...sweep('ann', 900), erasedAtMs: 800 };
   expect(erasureReport([erasure('ann')], [sweep('ann', 4_000, 2), earlier], null).views).toMatchObject([{ keptItems: 2 }]);
+});
+
+it('fails clearly instead of running out of memory', () => {
+  expect(() => requireMemory('file', 2_000_000, 2 ** 31)).not.toThrow();
+  expect(() => requireMemory('report', 2_000_000, 2 ** 31)).toThrow('set NODE_OPTIONS=--max-old-space-size=2289');
+  expect(() => requireMemory('file', 30_000_000, Infinity)).toThrow('a file holds at most');
 });
 
 it('says why a purge cannot be confirmed, and claims none without store nodes', () => {

@@ -1,7 +1,8 @@
 /** Formats what `triptych users erasures` shows. */
+import { getHeapStatistics } from 'node:v8';
 import type { PurgeStatus } from '@app/cluster-admin';
 import { type ListedErasure, partsOfSubject, savedErasure, type SweptErasure } from '@app/privacy';
-import { counted, tableOf } from '@app/terminal';
+import { CommandError, counted, tableOf } from '@app/terminal';
 
 export interface ErasureState extends ReturnType<typeof savedErasure> {
   readonly state: 'sweeping' | 'complete';
@@ -11,6 +12,23 @@ export interface ErasureState extends ReturnType<typeof savedErasure> {
   readonly purged: boolean | null;
   /** When a pending purge is due, or null. */
   readonly purgeDueAt: string | null;
+}
+
+/** For ids as long as a UUID. The JSON of more than `max` erasures does not fit into a string. */
+const OUTPUTS = { report: { max: 2_400_000, bytesEach: 1_200 }, file: { max: 5_000_000, bytesEach: 500 } } as const;
+
+/** @throws CommandError if the output for that many erasures would not fit into memory */
+export function requireMemory(
+  output: keyof typeof OUTPUTS,
+  count: number,
+  heapBytes = getHeapStatistics().heap_size_limit,
+): void {
+  const { max, bytesEach } = OUTPUTS[output];
+  const problem = `the cluster has ${count} erasure records`;
+  if (count > max) throw new CommandError(`${problem}, but a ${output} holds at most ${max}. Backups include all records.`);
+  if (count * bytesEach <= heapBytes) return;
+  const neededMib = Math.ceil((count * bytesEach) / 2 ** 20);
+  throw new CommandError(`${problem}, which need more memory: set NODE_OPTIONS=--max-old-space-size=${neededMib}`);
 }
 
 export function erasureReport(

@@ -9,7 +9,7 @@ import { type Environment, localPath } from '@app/environment';
 import { decodeText } from '@app/files';
 import { storeNodesOfHost } from '@app/host';
 import { withConnection } from '@app/migration-control';
-import { listErasures, parseErasures } from '@app/privacy';
+import { parseErasures, readErasures } from '@app/privacy';
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { Context } from '../context.js';
@@ -48,7 +48,7 @@ export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): 
     const found: ErasureSource[] = [];
     for (const choice of isChosen ? [chosen, ...origins] : origins) {
       try {
-        found.push(await readErasures(choice, context));
+        found.push(await readCluster(choice, context));
         break;
       } catch (error) {
         const name = choice.context === undefined ? (choice.data ?? clusterId) : `context ${choice.context}`;
@@ -100,7 +100,7 @@ function choicesOf(clusterId: string, dataDirectory: string | undefined, environ
   return [...local, ...names.slice(0, 1).map((name) => ({ context: name })), ...byVariables];
 }
 
-async function readErasures({ data, context: name }: ClusterChoice, context: Context): Promise<ErasureSource> {
+async function readCluster({ data, context: name }: ClusterChoice, context: Context): Promise<ErasureSource> {
   // The variables of a backup need no zone, but a connection does.
   const environment = { TRIPTYCH_ZONE: 'any', ...context.environment };
   const cluster = await clusterOf({ data, context: name }, { ...context, environment }, { wire: true });
@@ -113,7 +113,7 @@ async function readErasures({ data, context: name }: ClusterChoice, context: Con
   const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
   const options = { cluster, directory: cluster.dataDirectory ?? '', build: context.build, reportsAs: null, signal };
   const call = () => serviceContext('restore', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
-  const erasures = await withConnection(options, ({ engine }) => lastValueFrom(listErasures(engine.store, call)));
+  const erasures = await withConnection(options, ({ engine }) => lastValueFrom(readErasures(engine.store, call)));
   return { name: 'the running cluster', erasures };
 }
 

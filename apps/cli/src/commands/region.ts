@@ -13,7 +13,7 @@ import {
   trustedGateways,
   unlinkRegion,
 } from '@app/cluster-admin';
-import { applyMissedErasures, type Erasure, listErasures, partsOfSubject } from '@app/privacy';
+import { applyMissedErasures, LatestErasures, partsOfSubject, readErasures } from '@app/privacy';
 import { CommandError, commandTo, counted } from '@app/terminal';
 import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
@@ -79,14 +79,14 @@ export function region(context: Context): Command {
 
 /** Keeps a link from bringing back the users who were erased in one region while the other was unlinked. */
 async function passErasures(context: Context, from: ClusterChoice, to: ClusterChoice): Promise<void> {
-  let erasures: readonly Erasure[] = [];
+  let erasures = new LatestErasures();
   await runJob(context, { data: from.data, context: from.context, workers: 1 }, async ({ engine }) => {
-    erasures = await lastValueFrom(patiently(() => listErasures(engine.store, callContext)));
+    erasures = await lastValueFrom(patiently(() => readErasures(engine.store, callContext)));
     return true;
   });
-  if (erasures.length === 0) return;
+  if (erasures.size === 0) return;
   await runJob(context, { data: to.data, context: to.context, workers: 1 }, async ({ engine }, { output }, cluster) => {
-    if (erasures.some(({ user }) => partsOfSubject(user).isGroup)) await registerAll(engine);
+    if (Iterator.from(erasures).some(({ user }) => partsOfSubject(user).isGroup)) await registerAll(engine);
     const count = await lastValueFrom(patiently(() => applyMissedErasures(engine.store, erasures, callContext)));
     if (count > 0)
       output.print(`Applied ${counted(count, 'erasure')} that ${(await readRegionStatus(cluster)).name} had missed.`);

@@ -27,7 +27,7 @@ import { confirm, yesOption } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
-import { erasureReport, subjectText } from './erasure-report.js';
+import { erasureReport, requireMemory, subjectText } from './erasure-report.js';
 import { callContext, registerAll, storedNameOf } from './list-options.js';
 
 interface Selection {
@@ -110,16 +110,19 @@ export function users(context: Context): Command {
     .addOption(jsonOption())
     .action(({ save, ...options }) =>
       run(options, async ({ engine }, _, cluster) => {
-        const all = await lastValueFrom(listErasures(engine.store, callContext));
+        const hasReport = save === undefined || options.json === true;
+        const checkCount = (count: number): void => requireMemory(hasReport ? 'report' : 'file', count);
+        const all = await lastValueFrom(listErasures(engine.store, callContext, checkCount));
+        if (save !== undefined)
+          saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(savedErasure(one))}`).join()}\n]\n`);
+        if (!hasReport) {
+          context.output.print(`Saved ${counted(all.length, 'erasure record')} to ${save}.`);
+          return true;
+        }
         const sweeps = all.length === 0 ? [] : await lastValueFrom(listSweeps(engine.store, callContext));
         // A cluster that is configured by variables may have no reachable admin ports.
         const purge = await surveyCluster(cluster).then(purgeStatusOf, () => null);
-        const { views, lines: table } = erasureReport(all, sweeps, purge);
-        let lines = table;
-        if (save !== undefined) {
-          saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(savedErasure(one))}`).join()}\n]\n`);
-          lines = [`Saved ${counted(all.length, 'erasure record')} to ${save}.`];
-        }
+        const { views, lines } = erasureReport(all, sweeps, purge);
         report(context, options.json, views, lines);
         return true;
       }),

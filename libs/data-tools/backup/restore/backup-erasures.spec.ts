@@ -204,6 +204,6 @@ it.concurrent('triptych users exports a user, and erases only with valid ids and
   for (const { node } of cluster.members) await cluster.stopNode(node);
   const recordsIn = (dataDirectory: string) =>
     erasuresOfStoppedCluster({ clusterId: CLUSTER_ID, processes: [{ name: 'a1', role: 'store', dataDirectory }] });
-  expect(new Set((await recordsIn(cluster.in('a1'))).map(({ user }) => user))).toEqual(new Set(['ann', 'bob', 'typo']));
+  expect(new Set(Array.from(await recordsIn(cluster.in('a1')), ({ user }) => user))).toEqual(new Set(['ann', 'bob', 'typo']));
   await expect(recordsIn(cluster.in())).rejects.toThrow('identity.json');
 });

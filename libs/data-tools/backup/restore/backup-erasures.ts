@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { rmSync } from 'node:fs';
 import { STORED_TABLES } from '@app/contracts';
-import { ErasedInBackup, type Erasure, erasuresIn, isErasureRow, partsOfSubject } from '@app/privacy';
+import { ErasedInBackup, type Erasure, erasuresIn, isErasureRow, LatestErasures, partsOfSubject } from '@app/privacy';
 import { RestoredRows } from '@app/store/adapters';
 import { counted } from '@app/terminal';
 import { timeOf, type RestorePoint } from '../format/restore-point.js';
@@ -29,12 +29,13 @@ export class BackupErasures {
   static async apply(rows: RestoredRows, opened: OpenedBackup, scratch: string, warn: (line: string) => void) {
     const given = opened.erasures;
     const newer = given.some(({ isLatestPoint }) => isLatestPoint) ? [] : await readNewer(opened, scratch, warn);
-    const sources = [{ name: `the backup as of ${timeOf(opened.atMs)}`, erasures: erasuresIn(rows) }, ...newer, ...given];
+    const others = [...newer, ...given];
+    const sources = [{ name: `the backup as of ${timeOf(opened.atMs)}`, erasures: erasuresIn(rows) }, ...others];
     const erased = new ErasedInBackup(
       rows,
       opened.atMs,
-      sources.flatMap(({ erasures }) => erasures),
-      sources.slice(1).flatMap(({ erasures, isFile, isOtherCluster }) => (isFile || isOtherCluster ? [] : erasures)),
+      others.values().flatMap(({ erasures }) => erasures),
+      others.values().flatMap(({ erasures, isFile, isOtherCluster }) => (isFile || isOtherCluster ? [] : erasures)),
     );
     await rows.edit(erased.edits());
     return new BackupErasures(erased, sources, opened.knowsLaterErasures);
@@ -42,8 +43,8 @@ export class BackupErasures {
 
   /** Returns the lines that describe what was done. There are none if no source knows of any erasure. */
   lines(leftOut: ReadonlySet<string> = this.erased.leftOut): string[] {
-    if (this.erased.latest.size === 0) return [];
-    const counts = this.sources.map(({ name, erasures }) => `${new Set(erasures.map(({ user }) => user)).size} from ${name}`);
+    if (this.erased.isEmpty) return [];
+    const counts = this.sources.map(({ name, erasures }) => `${LatestErasures.from(erasures).size} from ${name}`);
     const records = `Erasure records: ${counts.join(', ')}.`;
     // A count of zero would suggest that the data includes no erased user.
     if (leftOut.size === 0 && !this.knowsLaterErasures) return [records];
@@ -74,7 +75,7 @@ async function readNewer(opened: OpenedBackup, scratch: string, warn: (line: str
   return [];
 }
 
-async function erasuresAt(point: RestorePoint, opened: OpenedBackup, directory: string): Promise<Erasure[]> {
+async function erasuresAt(point: RestorePoint, opened: OpenedBackup, directory: string): Promise<Iterable<Erasure>> {
   const { chainsIn, leaveOut: onDamaged } = await opened.at(point);
   const chains = chainsIn(path.join(directory, 'fetched'));
   const rows = await RestoredRows.open({ tables: STORED_TABLES, chains, directory, onDamaged, only: isErasureRow });

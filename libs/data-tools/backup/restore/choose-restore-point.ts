@@ -51,7 +51,8 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'>, Pick<B
 export interface ErasureSource {
   /** Describes the source in the output, such as "the running cluster". */
   readonly name: string;
-  readonly erasures: readonly Erasure[];
+  /** Can be iterated several times. */
+  readonly erasures: Iterable<Erasure>;
   /** Set if the source is the backup's latest restore point, which then need not be read again. */
   readonly isLatestPoint?: true;
   /** Set if the source is a saved file, which may be older than the backup. */

@@ -3,6 +3,7 @@
  */
 import { serviceContext, sharedListOf, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import type { LatestErasures } from '@app/privacy';
 import { concurrently, retried } from '@app/runtime';
 import { counted, type Output } from '@app/terminal';
 import { type Clock, systemClock } from '@app/time';
@@ -30,7 +31,7 @@ export interface ChangeOptions {
   /** Receives a warning about an item whose correct state cannot be determined. */
   readonly warn: (line: string) => void;
   /** The time of each user's latest erasure, in ms since 1970. */
-  readonly erased?: ReadonlyMap<string, number>;
+  readonly erased?: Pick<LatestErasures, 'get'>;
 }
 
 /** Any shared list may hold the group's members, and its policy would then admit whoever has this id. */

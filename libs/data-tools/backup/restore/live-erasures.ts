@@ -3,7 +3,7 @@ import { lastValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
 import { STORED_TABLES, type RowKey, SYSTEM_TABLE } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { coveringSubjects, type Erasure, erasedAt, erasuresIn, listErasures, subjectOfRow } from '@app/privacy';
+import { coveringSubjects, erasedAt, erasuresIn, LatestErasures, readErasures, subjectOfRow } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
 import { connectListStore, type ListStoreConnectionOptions, whenReadable } from '@app/store-client';
 import { CommandError } from '@app/terminal';
@@ -15,7 +15,7 @@ export async function erasuresOfCluster(cluster: ListStoreConnectionOptions): Pr
   const connection = connectListStore(cluster);
   try {
     await whenReadable(connection);
-    return { name: 'the running cluster', erasures: await lastValueFrom(listErasures(connection.store, callContext)) };
+    return { name: 'the running cluster', erasures: await lastValueFrom(readErasures(connection.store, callContext)) };
   } catch (error) {
     throw new CommandError(`cannot read the erasure records of the cluster: ${(error as Error).message}`, { cause: error });
   } finally {
@@ -32,14 +32,14 @@ export async function erasuresOfStoppedCluster({
   processes,
 }: Pick<ClusterRecord, 'clusterId'> & {
   readonly processes: readonly Pick<ProcessRecord, 'name' | 'role' | 'dataDirectory'>[];
-}): Promise<Erasure[]> {
+}): Promise<LatestErasures> {
   const schema = STORED_TABLES.find(({ name }) => name === SYSTEM_TABLE)!;
-  const found: Erasure[][] = [];
+  const found = new LatestErasures();
   for (const { name, role, dataDirectory } of processes) {
     if (role !== 'store' || dataDirectory === null) continue;
-    found.push(await readStoppedNode(dataDirectory, { clusterId, nodeId: name }, schema, erasuresIn));
+    await readStoppedNode(dataDirectory, { clusterId, nodeId: name }, schema, (rows) => erasuresIn(rows, found));
   }
-  return found.flat();
+  return found;
 }
 
 /**
@@ -51,7 +51,7 @@ export async function erasuresOfStoppedCluster({
 export async function unlessErasedSince(
   store: Pick<ListStore, 'get' | 'write'>,
   key: RowKey,
-  known: ReadonlyMap<string, number>,
+  known: Pick<LatestErasures, 'get'>,
   change: () => Promise<readonly string[]>,
 ): Promise<void> {
   const user = subjectOfRow(key);

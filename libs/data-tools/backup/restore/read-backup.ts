@@ -92,7 +92,7 @@ export async function restoreInto(
 
 /** For restores that copy whole rows. Each item is named, because it may be a product that only shares its id with the user. */
 export async function leaveOutErasedMembers(rows: RestoredRows, { erased }: BackupErasures, output: Output): Promise<void> {
-  if (erased.latest.size === 0) return;
+  if (erased.isEmpty) return;
   const edits: { key: RowKey; remove: string[] }[] = [];
   for (const table of Object.values(DECLARED_LIST_TABLES)) {
     for await (const key of inSlices(rows.rowsOf(table))) {

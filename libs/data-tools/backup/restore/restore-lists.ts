@@ -3,7 +3,15 @@ import { lastValueFrom } from 'rxjs';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { type NewItem, type RowKey, SYSTEM_TABLE, zoneId } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
-import { coveringSubjects, isOpenErasureRow, knownLists, type NamedList, registryOf, subjectOfRow } from '@app/privacy';
+import {
+  coveringSubjects,
+  isOpenErasureRow,
+  knownLists,
+  type LatestErasures,
+  type NamedList,
+  registryOf,
+  subjectOfRow,
+} from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReadable, type ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError, counted, orFail, plainOutput, type Output } from '@app/terminal';
@@ -143,7 +151,7 @@ interface Target {
   readonly output: Output;
   readonly sharedData: SharedData;
   /** The time of each user's latest erasure, as far as it has been applied to the backup. */
-  readonly erased: ReadonlyMap<string, number>;
+  readonly erased: Pick<LatestErasures, 'get'>;
   readonly restored: RestoredState;
   /** Whether `--list` selects the rows. */
   readonly areListsNamed: boolean;
