@@ -17,6 +17,17 @@ function damage({ cluster }: Wishes, node: string, user: string): void {
   cluster.advance(10);
 }
 
+function quarantine({ cluster }: Wishes, node: string, user: string): void {
+  const { rows } = cluster.node(node);
+  const get = vi.spyOn(cluster.engine(node), 'get').mockImplementation(() => {
+    throw new RangeError('planted');
+  });
+  codeOf(() => rows.item(wishesOf(user), 'dune'));
+  get.mockRestore();
+  cluster.advance(10);
+  expect(rows.isQuarantined(wishesOf(user))).toBe(true);
+}
+
 function removeOrphans({ cluster }: Wishes, node: string): void {
   let isDone = false;
   cluster.node(node).removeOrphans(() => (isDone = true));
@@ -129,14 +140,7 @@ describe('[F60] a row in doubt', () => {
     wishes.index();
     damage(wishes, 'a1', 'bob');
     cluster.restart('a1');
-    const { rows } = cluster.node('a1');
-    const get = vi.spyOn(cluster.engine('a1'), 'get').mockImplementation(() => {
-      throw new RangeError('planted');
-    });
-    rows.header(wishesOf('eve'));
-    get.mockRestore();
-    cluster.advance(10);
-    expect(rows.isQuarantined(wishesOf('eve'))).toBe(true);
+    quarantine(wishes, 'a1', 'eve');
     expect(candidatesAt(wishes, 'a1', 'emma').toSorted()).toEqual(['ann:wishes', 'bob:wishes', 'eve:wishes']);
   });
 
@@ -151,6 +155,58 @@ describe('[F60] a row in doubt', () => {
     wishes.cluster.restart('a1');
     wishes.cluster.advance(70_000);
     expect(wishes.entriesAt('a1')).toEqual(['ann:wishes emma', 'bob:wishes dune', 'bob:wishes emma']);
+  });
+
+  it.each([
+    'damage erase purge',
+    'erase damage purge',
+    'damage erase rebuild purge',
+    'erase damage rebuild purge',
+    'damage rebuild erase purge',
+    'damage restart erase purge',
+    'damage erase restart purge',
+    'damage erase rebuild restart purge',
+    'damage erase purge restart',
+    'damage erase purge rebuild',
+    'quarantine erase purge',
+    'erase quarantine purge',
+    'quarantine erase purge restart',
+  ])('is named by no entry after: %s', (order) => {
+    const wishes = new Wishes({ settings: { onFault() {} } }).index().add(['ann', 'bob'], 'dune', 'emma');
+    const { cluster } = wishes;
+    const isDamaged = (): boolean => cluster.node('a1').rows.header(wishesOf('ann')).isDamaged;
+    const steps: Record<string, () => unknown> = {
+      damage: () => damage(wishes, 'a1', 'ann'),
+      quarantine: () => quarantine(wishes, 'a1', 'ann'),
+      erase: () => wishes.remove(['ann'], 'dune', 'emma'),
+      rebuild: () => expect(cluster.clock.runUntil(() => !isDamaged(), 50_000)).toBe(true),
+      restart: () => (cluster.restart('a1'), cluster.advance(1_000)),
+      purge: () => removeOrphans(wishes, 'a1'),
+    };
+    for (const step of order.split(' ')) steps[step]!();
+
+    expect(entryKeysAt(cluster, 'a1', WISHES).filter((entry) => Buffer.from(entry).includes('ann'))).toEqual([]);
+    expect(isDamaged()).toBe(!/rebuild|quarantine.*restart/.test(order));
+    if (isDamaged()) expect(candidatesAt(wishes, 'a1', 'emma').toSorted()).toEqual(['ann:wishes', 'bob:wishes']);
+    cluster.restart('a1');
+    cluster.advance(70_000);
+    expect(wishes.entriesAt('a1')).toEqual(['bob:wishes dune', 'bob:wishes emma']);
+  });
+
+  it('appears once in pages of any size, also among wildcards whose rows are gone', () => {
+    const all = users(12);
+    const wishes = new Wishes().index().add(all, 'dune');
+    const { cluster } = wishes;
+    const node = cluster.node('a1');
+    for (const user of all) damage(wishes, 'a1', user);
+    const page = (limit: number, after?: string): string[] => {
+      const { rows, more } = cluster.run(node.owners({ ...WISHES, item: 'emma', limit, epoch: 0, ...(after && { after }) }));
+      return [...rows, ...(more ? page(limit, rows.at(-1)!) : [])];
+    };
+    for (const user of all.slice(4)) node.rows.drop(wishesOf(user), (error) => expect(error).toBeUndefined());
+    cluster.advance(10);
+    const kept = all.slice(0, 4).map((user) => wishesOf(user).row);
+    for (const limit of [1, 2, 20]) expect(page(limit).sort()).toEqual(kept.toSorted());
   });
 
   it('replaces an entry that fails its checksum', () => {

@@ -86,4 +86,22 @@ export const OWNER_MUTANTS: readonly Mutant[] = [
     foundBy: INDEX_SPEC,
     test: 'loses its orphans',
   },
+  {
+    name: 'wildcard-names-its-row',
+    breaks: 'F60: a wildcard names no owner',
+    file: LISTS,
+    find: 'wildcardKey(index, token)',
+    replace: "ownerEntryKey(index, '', key)",
+    foundBy: INDEX_SPEC,
+    test: 'is named by no entry',
+  },
+  {
+    name: 'page-ends-at-wildcard-without-row',
+    breaks: 'F60: every row with a wildcard is a candidate',
+    file: 'libs/store/src/node/owners/wildcards.ts',
+    find: 'if (keys.length > 0 || !page.more) return { keys, damaged, more: page.more };',
+    replace: 'return { keys, damaged, more: page.more && keys.length > 0 };',
+    foundBy: INDEX_SPEC,
+    test: 'wildcards whose rows are gone',
+  },
 ];

@@ -7,7 +7,7 @@
 import type { Observable } from 'rxjs';
 import type { CallContext, Operation, RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { namesOf } from '@app/store';
+import { namesOf, type Token } from '@app/store';
 import { addOf, entriesAt, entryKeysAt, indexErrors } from '@app/store/testing';
 import type { ClusterScene } from './cluster-scene.js';
 import { between } from './fault.js';
@@ -173,7 +173,7 @@ export class Wishers {
   /** A damaged row that has moved to other nodes is never rebuilt, and keeps its wildcard. */
   #holds(name: string, entry: string): boolean {
     const { ring } = this.scene.cluster;
-    return ring.replicas(namesOf({ table: WISHES.table, row: entry.split(' ')[0]! }).token).some(({ node }) => node === name);
+    return ring.replicas(BigInt(entry.split(' ')[0]!) as Token).some(({ node }) => node === name);
   }
 
   #call<T>(call: (store: ListStore, context: CallContext) => Observable<T>): Observable<T> {

@@ -4,11 +4,12 @@
  *
  *     0 'x' 0 table '/' list 0 item 0 token row
  *
- * An entry without an item is a **wildcard**: it says that the row may hold any item.
+ * An entry without an item and a row is a **wildcard**: it says that the rows with its token may hold any item. It can outlast an
+ * erasure, so it must not name their owner.
  */
 import { DECLARED_LIST_TABLES, type IndexRequest, type RowKey } from '@app/contracts';
 import { latin1Of } from '../codec/byte-views.js';
-import { tokenOf } from '../ring/token.js';
+import { type Token, tokenOf } from '../ring/token.js';
 import { nodeKey } from './row-keys.js';
 import { namesOf } from './row-names.js';
 
@@ -19,6 +20,7 @@ const PREFIX = latin1Of(OWNER_ENTRIES, 0);
 const TOKEN_BYTES = 8;
 /** That of an id. A longer name belongs to no user or group, and might not fit in a key. */
 const OWNER_MAX_LENGTH = 128;
+const NO_ROW: RowKey = { table: '', row: '' };
 
 export interface OwnerEntry {
   readonly index: string;
@@ -49,6 +51,8 @@ export function ownerEntryKey(index: string, item: string, key: RowKey, token = 
   return entry;
 }
 
+export const wildcardKey = (index: string, token: Token): Uint8Array => ownerEntryKey(index, ANY_ITEM, NO_ROW, token);
+
 /** Returns what follows the item in an intact entry: the token and the row. These texts sort like the entries. */
 export function placeOfEntry(entry: Uint8Array): string {
   const itemEnd = entry.indexOf(0, entry.indexOf(0, PREFIX.length) + 1);
@@ -57,7 +61,9 @@ export function placeOfEntry(entry: Uint8Array): string {
 
 export const rowOfPlace = (place: string): string => place.slice(TOKEN_BYTES);
 
-/** Returns null if the key is malformed, or its parts disagree. */
+export const tokenOfEntry = (entry: Uint8Array): Token => Buffer.from(placeOfEntry(entry), 'latin1').readBigUInt64BE() as Token;
+
+/** Returns null if the key is malformed or its parts disagree, and for a wildcard, whose token nothing confirms. */
 export function decodeOwnerEntry(entry: Uint8Array): OwnerEntry | null {
   const [index = '', item = ''] = latin1Of(entry, 0).slice(PREFIX.length).split('\0', 2);
   const key = { table: tableOfIndex(index), row: rowOfPlace(placeOfEntry(entry)) };

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { SimClock } from '@app/time';
+import { tokenOf } from '../../core/ring/token.js';
 import type { SettleSlice } from '../walk/table-walker.js';
 import { IndexUpkeep, type IndexUpkeepPorts } from './index-upkeep.js';
 
@@ -24,7 +25,7 @@ function sweeping() {
 
 it('a sweep that becomes due during another one follows it', () => {
   const { clock, reads, lists } = sweeping();
-  lists.onWildcard({ table: 'user-sets', row: 'ann:wishes' });
+  lists.onWildcard(tokenOf('user-sets', 'ann:wishes'));
   clock.advance(60_000);
   reads[0]!(EMPTY_PAGE);
   expect(reads).toHaveLength(2);

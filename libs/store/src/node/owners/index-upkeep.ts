@@ -7,18 +7,19 @@
 import type { RowKey, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { knob } from '../../core/knob.js';
-import { ANY_ITEM, entriesOf, indexOfRow, placeOfEntry, rowOfPlace, tableOfIndex } from '../../core/row/owner-entries.js';
+import type { Token } from '../../core/ring/token.js';
+import { ANY_ITEM, entriesOf, indexOfRow, tableOfIndex, tokenOfEntry } from '../../core/row/owner-entries.js';
 import { RowKeys } from '../../core/row/row-keys.js';
 import type { Scheduler } from '../../ports/scheduler.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import { rowId } from '../rows/row-records.js';
 import type { PrefixPage } from '../walk/prefix-page.js';
 import type { SettleSlice, TableWalker } from '../walk/table-walker.js';
 import { type IndexedSlice, indexRows, type IndexRowsPorts, type RowSelection } from './index-rows.js';
 import type { IndexState } from './indexed-lists.js';
+import { rowsAt } from './wildcards.js';
 
 export interface IndexUpkeepPorts extends IndexRowsPorts {
-  readonly engine: Pick<StorageEngine, 'write' | 'state'>;
+  readonly engine: Pick<StorageEngine, 'scan' | 'write' | 'state'>;
   readonly walker: TableWalker;
   readonly scheduler: Pick<Scheduler, 'isServing'>;
   readonly clock: Clock;
@@ -50,14 +51,14 @@ export class IndexUpkeep {
   #cancelStep: Cancel = () => {};
   #cancelSweepTimer: Cancel | null = null;
   readonly #purges: (() => void)[] = [];
-  /** The ids of the rows whose wildcard the running sweep may delete. */
-  readonly #trusted = new Set<string>();
+  /** The tokens whose wildcard the running sweep may delete. */
+  readonly #trusted = new Set<Token>();
 
   constructor(private readonly ports: IndexUpkeepPorts) {
     const { lists } = ports;
     lists.onSaved = () => this.#wake();
-    lists.onWildcard = (key) => {
-      this.#trusted.delete(rowId(key));
+    lists.onWildcard = (token) => {
+      this.#trusted.delete(token);
       this.#sweepLater();
     };
     if (!lists.hasIndexes) return;
@@ -153,32 +154,41 @@ export class IndexUpkeep {
    * sweep waits until one of these rows is intact again.
    */
   *#sweep(index: string, isForPurge: boolean): Job {
-    const { rows } = this.ports;
-    const table = tableOfIndex(index);
-    const wildcards = new Map<string, Uint8Array>();
+    const { engine, rows } = this.ports;
+    const wildcards = new Map<Token, Uint8Array>();
     this.#trusted.clear();
     yield* this.#eachPage(entriesOf(index, ANY_ITEM), (entries) => {
       for (const entry of entries) {
-        const key = { table, row: rowOfPlace(placeOfEntry(entry)) };
-        wildcards.set(key.row, entry);
-        if (rows.header(key, false).isDamaged) this.#sweepLater();
-        else this.#trusted.add(rowId(key));
+        const token = tokenOfEntry(entry);
+        wildcards.set(token, entry);
+        if (rowsAt(engine, index, token).some((key) => rows.header(key, false).isDamaged)) this.#sweepLater();
+        else this.#trusted.add(token);
       }
       return [];
     });
     if (wildcards.size === 0 || (this.#trusted.size === 0 && !isForPurge)) return;
     yield* this.#deleteEntries(index, (entry) => {
-      const wildcard = wildcards.get(rowOfPlace(placeOfEntry(entry)));
+      const wildcard = wildcards.get(tokenOfEntry(entry));
       return wildcard !== undefined && Buffer.compare(wildcard, entry) !== 0;
     });
-    for (const [row, wildcard] of wildcards) {
-      const isOfRow = (key: RowKey): boolean => key.table === table && key.row === row;
-      const isTrusted = (): boolean => this.#trusted.has(rowId({ table, row }));
-      let slice: Omit<IndexedSlice, 'batch'> = { position: new RowKeys(table, row).header(), isAtEnd: false };
-      while (isTrusted() && !slice.isAtEnd)
-        slice = yield* this.#indexSlice(slice.position, { isWithin: isOfRow, isWanted: isOfRow });
+    for (const [token, wildcard] of wildcards) {
+      const isTrusted = (): boolean => this.#trusted.has(token);
+      for (const { table, row } of isTrusted() ? yield* this.#rowsAt(index, token) : []) {
+        const isOfRow = (key: RowKey): boolean => key.table === table && key.row === row;
+        let slice: Omit<IndexedSlice, 'batch'> = { position: new RowKeys(table, row).header(), isAtEnd: false };
+        while (isTrusted() && !slice.isAtEnd)
+          slice = yield* this.#indexSlice(slice.position, { isWithin: isOfRow, isWanted: isOfRow });
+      }
       if (isTrusted()) yield (settle) => this.#write([{ key: wildcard, value: null }], () => settle(null));
     }
+  }
+
+  /** Reads in a slice, so that an unreadable table only postpones the job. */
+  *#rowsAt(index: string, token: Token): Job<RowKey[]> {
+    const { engine, walker } = this.ports;
+    const step: Step = (settle) =>
+      walker.atRows({ kind: 'index', delayMs: 0, rows: [] }, () => rowsAt(engine, index, token), settle);
+    return (yield step) as RowKey[];
   }
 
   #deleteEntries(index: string, isDeleted: (entry: Uint8Array) => boolean): Job {
@@ -190,13 +200,13 @@ export class IndexUpkeep {
     const { walker, lists } = this.ports;
     let page: PrefixPage | undefined;
     do {
-      const spans = [{ prefix, after: page?.keys.at(-1) }];
+      const after = page?.keys.at(-1);
       page = yield* this.#readAndWrite<PrefixPage & Pick<IndexedSlice, 'batch'>>((settle) =>
         walker.byPrefix(
-          { kind: 'index', delayMs: 0, spans, keyCount: knob(this.#slice.keys, 2) },
-          ([found]) => {
-            for (const key of found!.damaged) lists.entryDamaged(key);
-            return { ...found!, batch: visit(found!.keys) };
+          { kind: 'index', delayMs: 0, prefix, after, keyCount: knob(this.#slice.keys, 2) },
+          (found) => {
+            for (const key of found.damaged) lists.entryDamaged(key);
+            return { ...found, batch: visit(found.keys) };
           },
           settle,
         ),

@@ -8,8 +8,9 @@ import { ID_PATTERN, type RowKey } from '@app/contracts';
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { latin1Of } from '../../core/codec/byte-views.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
+import type { Token } from '../../core/ring/token.js';
 import { InlineItems } from '../../core/row/inline-items.js';
-import { ANY_ITEM, decodeOwnerEntry, indexOfRow, OWNER_ENTRIES, ownerEntryKey } from '../../core/row/owner-entries.js';
+import { decodeOwnerEntry, indexOfRow, OWNER_ENTRIES, ownerEntryKey, wildcardKey } from '../../core/row/owner-entries.js';
 import { nodeKey } from '../../core/row/row-keys.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
@@ -35,7 +36,7 @@ export class IndexedLists implements RowIndexer {
   /** Called once a change of the states is durable. */
   onSaved: () => void = () => {};
   /** Called for each wildcard that is written. */
-  onWildcard: (key: RowKey) => void = () => {};
+  onWildcard: (token: Token) => void = () => {};
   readonly #states = new Map<string, IndexState>();
   /** Null while the node does not know its cluster. */
   #declared: readonly string[] | null = null;
@@ -101,14 +102,13 @@ export class IndexedLists implements RowIndexer {
     const { token } = namesOf(key);
     const add = (item: string, gain: number): void => {
       // Only a faulty peer can send an item with another name. Its key could be too long, or look like that of another item.
-      if (item === ANY_ITEM || ID_PATTERN.test(item))
-        batch.push({ key: ownerEntryKey(index, item, key, token), value: gain > 0 ? NO_BYTES : null });
+      if (ID_PATTERN.test(item)) batch.push({ key: ownerEntryKey(index, item, key, token), value: gain > 0 ? NO_BYTES : null });
     };
     if (gains instanceof InlineItems) gains.visitShown((record, start, end) => add(latin1Of(record, start, end), 1));
     else for (const [item, gain] of gains) add(item, gain);
     if (!isInDoubt) return;
-    add(ANY_ITEM, 1);
-    this.onWildcard(key);
+    batch.push({ key: wildcardKey(index, token), value: NO_BYTES });
+    this.onWildcard(token);
   }
 
   /** Gives a row a wildcard, because its entries may be wrong (F60). */

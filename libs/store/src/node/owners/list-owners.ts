@@ -4,15 +4,8 @@ import { type OwnersReply, type OwnersRequest, TriptychError } from '@app/contra
 import { knob } from '../../core/knob.js';
 import { indexesIn, INDEXES_FEATURE } from '../../core/membership/features.js';
 import { rowHolders } from '../../core/membership/membership.js';
-import {
-  ANY_ITEM,
-  entriesOf,
-  indexName,
-  OWNER_ENTRIES,
-  ownerEntryKey,
-  placeOfEntry,
-  rowOfPlace,
-} from '../../core/row/owner-entries.js';
+import { entriesOf, indexName, OWNER_ENTRIES, ownerEntryKey, placeOfEntry, rowOfPlace } from '../../core/row/owner-entries.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
 import { waitingFor } from '../membership/activate-features.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -21,8 +14,10 @@ import { type PrefixPage, startsWith } from '../walk/prefix-page.js';
 import type { TableWalker } from '../walk/table-walker.js';
 import type { IndexUpkeep } from './index-upkeep.js';
 import type { IndexedLists } from './indexed-lists.js';
+import { wildcardPage } from './wildcards.js';
 
 export interface ListOwnersPorts {
+  readonly options: { readonly engine: Pick<StorageEngine, 'scan'> };
   readonly indexes: IndexedLists;
   readonly indexUpkeep: Pick<IndexUpkeep, 'status'>;
   readonly members: Pick<ClusterMembers, 'lacking'>;
@@ -37,13 +32,13 @@ export function listOwners(ports: ListOwnersPorts, request: OwnersRequest): Obse
   const { view, walker } = ports.rowPorts;
   const { table, item, after, limit } = request;
   const index = indexName(request);
-  const spans = [item, ANY_ITEM].map((name) => ({
-    prefix: entriesOf(index, name),
-    after: after === undefined ? undefined : ownerEntryKey(index, name, { table, row: after }),
-  }));
+  const last = after === undefined ? undefined : { table, row: after };
+  const span = { prefix: entriesOf(index, item), after: last && ownerEntryKey(index, item, last) };
+  const keyCount = knob(limit, 1);
 
-  const read = (pages: readonly PrefixPage[]): OwnersReply => {
+  const read = (ofItem: PrefixPage): OwnersReply => {
     checkReady(ports, request);
+    const pages = [ofItem, wildcardPage(ports.options.engine, index, keyCount, last)];
     const damaged = pages.flatMap((page) => page.damaged).filter((key) => startsWith(key, OWNER_ENTRIES));
     for (const key of damaged) ports.indexes.entryDamaged(key);
     if (damaged.length > 0) throw new TriptychError('STORE_RECORD_CORRUPT', 'an entry of the index fails its checksum');
@@ -66,7 +61,7 @@ export function listOwners(ports: ListOwnersPorts, request: OwnersRequest): Obse
 
   return new Observable((subscriber) => {
     checkReady(ports, request);
-    return walker.byPrefix({ kind: 'scan', spans, keyCount: knob(limit, 1) }, read, (reply, error) => {
+    return walker.byPrefix({ kind: 'scan', ...span, keyCount }, read, (reply, error) => {
       if (reply === null) return subscriber.error(error);
       subscriber.next(reply);
       subscriber.complete();

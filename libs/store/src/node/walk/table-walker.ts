@@ -43,9 +43,8 @@ export interface TokenSlice extends Slice, RingSpan {
   readonly needsRecords?: (row: RowKey) => boolean;
 }
 
-export interface PrefixSlice extends Slice {
-  readonly spans: readonly PrefixSpan[];
-  /** The most keys to read from each span. */
+export interface PrefixSlice extends Slice, PrefixSpan {
+  /** The most keys to read. */
   readonly keyCount: number;
 }
 
@@ -74,10 +73,9 @@ export class TableWalker {
   }
 
   /** Reads a page of each span, from one state of the table. The pool loads the start of each. */
-  byPrefix<T>(slice: PrefixSlice, read: (pages: PrefixPage[]) => T, settle: SettleSlice<T>): Cancel {
-    const { spans, keyCount } = slice;
-    const pages = (): PrefixPage[] => spans.map((span) => prefixPage(this.ports.engine, span, keyCount, this.#timeLimit()));
-    return this.#run(slice, [() => spans.map(({ prefix, after }) => after ?? prefix)], () => read(pages()), settle);
+  byPrefix<T>(slice: PrefixSlice, read: (page: PrefixPage) => T, settle: SettleSlice<T>): Cancel {
+    const page = (): PrefixPage => prefixPage(this.ports.engine, slice, slice.keyCount, this.#timeLimit());
+    return this.#run(slice, [() => [slice.after ?? slice.prefix]], () => read(page()), settle);
   }
 
   byToken<T>(slice: TokenSlice, read: (cursor: Iterable<RowNames>) => T, settle: SettleSlice<T>): Cancel {
