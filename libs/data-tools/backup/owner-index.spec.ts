@@ -21,26 +21,21 @@ function candidatesIn({ nodes }: WireCluster): Promise<readonly string[]> {
   return vi.waitFor(async () => (await lastValueFrom(node.owners({ ...CARTS, item: ITEM, limit: 10, epoch: 0 }))).rows, PATIENT);
 }
 
-async function declareIndex(cluster: WireCluster): Promise<void> {
-  await vi.waitFor(() => lastValueFrom(cluster.nodes.get('a1')!.node.declareIndex(CARTS, 'shop')), PATIENT);
-  await candidatesIn(cluster);
-}
-
 async function indexedCluster(): Promise<WireCluster> {
   const cluster = await WireCluster.startOne();
   onTestFinished(() => cluster.end());
-  await declareIndex(cluster);
+  await vi.waitFor(() => lastValueFrom(cluster.nodes.get('a1')!.node.declareIndex(CARTS, 'shop')), PATIENT);
+  await candidatesIn(cluster);
   await vi.waitFor(() => cluster.write(ITEM, setOf({ count: 1 }), CART), PATIENT);
   return cluster;
 }
 
-test('[F57] a restore rebuilds the index, in a running cluster and in new directories', async () => {
+test('[F57] a restore rebuilds the index without a declaration, in a running cluster and in new directories', async () => {
   const [old, fresh] = await Promise.all([indexedCluster(), WireCluster.start({ clusterId: 'fresh', zones: ['a'] })]);
   const identity = processIdentity({ clusterId: 'fresh', name: 'operator', role: 'gateway' });
   const target = new TargetCluster({ seeds: fresh.members, identity, network: tcpNetwork() }, fresh.output);
   onTestFinished(() => (target.close(), fresh.end()));
   const atMs = await old.backUp();
-  await declareIndex(fresh);
   const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
   await withRows({ ...opened, storeId: 'fresh' }, old.output, (rows) => target.fill(rows));
   expect(await candidatesIn(fresh)).toEqual([CART.row]);
@@ -48,8 +43,14 @@ test('[F57] a restore rebuilds the index, in a running cluster and in new direct
   await old.stopNode('a1');
   await old.restoreNodes(atMs);
   await old.startAll();
-  await declareIndex(old);
   expect(await candidatesIn(old)).toEqual([CART.row]);
+
+  // The restore does not bring back an index that an operator drops later.
+  const dropped = await new Promise((settle) => old.nodes.get('a1')!.node.dropIndex(CARTS.list, 'ann', 5_000, settle));
+  expect(dropped).toMatchObject({ ok: true });
+  await old.stopNode('a1');
+  await old.startAll();
+  await expect.poll(() => old.nodes.get('a1')!.node.stats().indexes, PATIENT).toEqual([]);
 });
 
 test('[F60] after damage and a purge, no file has the entry of a lost item', async () => {

@@ -26,6 +26,15 @@ export const OWNER_MUTANTS: readonly Mutant[] = [
     foundBy: OWNER_SEEDS,
   },
   {
+    name: 'restore-forgets-indexes',
+    breaks: 'F57: a restore rebuilds the index',
+    file: 'libs/store/src/node/backup/working-copy.ts',
+    find: 'this.#indexes.add(index)',
+    replace: 'void index',
+    foundBy: 'libs/data-tools/backup/owner-index.spec.ts',
+    test: 'a restore rebuilds the index',
+  },
+  {
     name: 'page-passes-shortest-reply',
     breaks: 'F58: a page ends where the shortest unfinished reply does',
     file: GATHER,

@@ -9,7 +9,7 @@ import type { Log } from '../tokens.js';
 
 const RETRY_MS = 500;
 const RETRY_MAX_MS = 10_000;
-/** A restored cluster has no index until it is declared again, and a denied application may be given the right. */
+/** A new region has no index until it is declared again, and a denied application may be given the right. */
 const REPEAT_MS = 300_000;
 /** Other errors are usual while a cluster starts. */
 const WARN_AFTER_FAILURES = 6;

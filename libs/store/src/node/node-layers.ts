@@ -62,6 +62,7 @@ import type { StoreNodeOptions } from './store-node-options.js';
 import { BackgroundScheduler } from './background/background-scheduler.js';
 import { RowListings } from './walk/row-listings.js';
 import { TableWalker } from './walk/table-walker.js';
+import { addIndexes } from './owners/declare-index.js';
 import { IndexedLists } from './owners/indexed-lists.js';
 import { IndexUpkeep } from './owners/index-upkeep.js';
 import { Containment, isContained } from './containment.js';
@@ -235,7 +236,13 @@ export function rowLayer(below: MembershipLayer): RowLayer {
   const rowPorts = { view, rows, clock, scheduler, walker, ask: calls.ask, hasTable };
   const listings = new RowListings({ ...rowPorts, hasher, hasVoteForAll: upcalls.hasVoteForAll });
   const hasRoom = (): boolean => room.level === 'ok' && !admission.isReadOnly;
-  const indexUpkeep = new IndexUpkeep({ ...rowPorts, engine, lists: below.indexes, hasRoom });
+  const indexUpkeep = new IndexUpkeep({
+    ...rowPorts,
+    engine,
+    lists: below.indexes,
+    hasRoom,
+    declare: (indexes, settled) => addIndexes(below.members, indexes, 'restore', clock.wallMs(), settled),
+  });
   const votes = new DecreeVotes({
     ...rowPorts,
     engine,

@@ -5,11 +5,13 @@
 import { defer, forkJoin, map, Observable, of } from 'rxjs';
 import { type RingReply } from '@app/contracts';
 import { type RecordPart, type RestoreRequest, type NodeRestoreState } from '../../core/backup/restore-messages.js';
-import { OVERFLOW_FEATURE, ROW_FEATURES } from '../../core/membership/features.js';
+import { indexesIn, INDEXES_FEATURE, OVERFLOW_FEATURE, ROW_FEATURES } from '../../core/membership/features.js';
+import { tableOfIndex } from '../../core/row/owner-entries.js';
 import { RowNames } from '../../core/row/row-names.js';
 import { hasRows, type NodeParts } from '../node-parts.js';
 import { notSynced, tableUnknown } from '../rows/row-records.js';
 import { StoredRow } from '../rows/stored-row.js';
+import { checkIndex } from '../input/client-requests.js';
 import { decoded } from '../input/fields.js';
 import { checkRestoreRequest } from '../input/node-requests.js';
 
@@ -52,11 +54,14 @@ function takeRecords(node: NodeParts, parts: readonly RecordPart[], epochMark: n
 }
 
 function inspect(node: NodeParts, ring: RingReply, activate: readonly string[]): NodeRestoreState {
-  const unknown = activate.find((name) => !ROW_FEATURES.includes(name) && !node.hasTable(name));
+  const indexes = indexesIn(activate);
+  for (const index of indexes) checkIndex({ table: tableOfIndex(index), list: index.slice(index.indexOf('/') + 1) });
+  const others = activate.filter((name) => indexesIn([name]).length === 0);
+  const unknown = others.find((name) => !ROW_FEATURES.includes(name) && !node.hasTable(name));
   if (unknown !== undefined) throw tableUnknown(unknown);
-  const inactive = activate.filter(
-    (name) => !(ROW_FEATURES.includes(name) ? node.requestFeature(name) : node.requestTable(name)),
-  );
+  const inactive = others.filter((name) => !(ROW_FEATURES.includes(name) ? node.requestFeature(name) : node.requestTable(name)));
+  // A new epoch would interrupt the restore, so the indexes are declared before the first row.
+  if (indexes.filter((index) => !node.indexes.restore(index)).length > 0) inactive.push(INDEXES_FEATURE);
   return {
     notReadyReason: notReadyReason(node, inactive),
     epochMark: node.members.mark,
@@ -76,6 +81,7 @@ function notReadyReason({ members, witness }: NodeParts, inactive: readonly stri
   if (phase === 'joint') return 'a membership change is in progress';
   const [name] = inactive;
   if (name === undefined) return null;
+  if (name === INDEXES_FEATURE) return 'the indexes are not declared yet';
   if (name === OVERFLOW_FEATURE) return `${name} is not active yet`;
   return ROW_FEATURES.includes(name) ? `${name} are not active yet` : `the table ${name} is not active yet`;
 }

@@ -4,13 +4,14 @@
  * so both are written sequentially, and nothing passes through a log.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
-import { OVERFLOW_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
-import { encodeFileHeader, encodeFrame, GroupWriter, unseal } from '../../core/codec/log-record.js';
+import { indexesIn, OVERFLOW_FEATURE, UPDATES_FEATURE, UPSERTS_FEATURE } from '../../core/membership/features.js';
+import { encodeFileHeader, encodeFrame, GroupWriter, seal, unseal } from '../../core/codec/log-record.js';
 import { rowOfRecordKey } from '../../core/row/row-keys.js';
 import { rowOfTokenIndexKey } from '../../core/row/token-index.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import { INDEXES_KEY, recordOfRestored } from '../owners/indexed-lists.js';
 import { checkpointName } from '../storage/checkpoints.js';
 import {
   FORMAT_WITH_OVERFLOW,
@@ -96,6 +97,9 @@ class DirectoryWriter {
     else if (options.features?.includes(UPDATES_FEATURE)) raiseFormat(disk, FORMAT_WITH_UPDATES);
     this.#table = tables.create();
     this.#append([encodeFileHeader('checkpoint', LSN)]);
+    const indexes = indexesIn(options.features);
+    // This key sorts before the token index.
+    if (indexes.length > 0) this.add({ key: INDEXES_KEY, value: seal(INDEXES_KEY, recordOfRestored(indexes)) });
   }
 
   /** Returns whether the record caused a write. */

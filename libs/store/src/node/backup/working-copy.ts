@@ -14,7 +14,7 @@ import { isOverflowRow, type RowKey, SYSTEM_TABLE, TriptychError } from '@app/co
 import { seal, unseal } from '../../core/codec/log-record.js';
 import { decodeHint, hintRange } from '../../core/hints/hint-record.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
-import { featureOf, OVERFLOW_FEATURE } from '../../core/membership/features.js';
+import { featureOf, indexFeature, OVERFLOW_FEATURE } from '../../core/membership/features.js';
 import { decodeDelta } from '../../core/row/delta.js';
 import { decodeHeader, EMPTY_HEADER, type RowHasher } from '../../core/row/row-header.js';
 import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
@@ -22,6 +22,7 @@ import type { TableSchema } from '../../core/row/table-schema.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
+import { INDEXES_KEY, indexesOfRecord } from '../owners/indexed-lists.js';
 import type { Settle } from '../rows/row-drafts.js';
 import { rowId, RowRecords, type RecordReader } from '../rows/row-records.js';
 import { RowStore } from '../rows/row-store.js';
@@ -54,6 +55,8 @@ export class WorkingCopy {
   /** Copied records that are not yet in the table. A node has each row only once, so nothing reads them before `merge` ends. */
   #copies: SealedRecord[] = [];
   readonly #skipped = new Set<string>();
+  /** The indexes that any merged node had. Their entries are left out. */
+  readonly #indexes = new Set<string>();
   /** A failed write, as on a full disk, must not be mistaken for the failure of one row. */
   #tableFailure: unknown;
   #settlements: (() => void)[] = [];
@@ -101,7 +104,7 @@ export class WorkingCopy {
       for (const record of records) {
         if (++count % RECORDS_PER_ITERATION === 0) yield;
         const key = record.key[0] === 0 ? null : rowOfRecordKey(record.key);
-        if (key === null) this.#applyIfHint(record, keeps);
+        if (key === null) this.#readNodeRecord(record, keeps);
         else if (key.row === row?.key.row && key.table === row.key.table) row.records.push(record);
         else {
           endRow();
@@ -141,9 +144,9 @@ export class WorkingCopy {
     for (const settle of this.#settlements.splice(0)) settle();
   }
 
-  /** Returns the features that a cluster must activate to store these rows, yielding every few rows. */
+  /** Returns the features that a cluster must activate to store and index these rows, yielding every few rows. */
   *features(): Generator<void, string[]> {
-    const features = new Set<string | null>();
+    const features = new Set<string | null>([...this.#indexes].map(indexFeature));
     const records = new RowRecords(
       this.reader,
       () => 'latest',
@@ -183,7 +186,9 @@ export class WorkingCopy {
     return isDamaged ? 'damaged' : 'intact';
   }
 
-  #applyIfHint({ key, value }: SealedRecord, keeps: (key: RowKey) => boolean): void {
+  #readNodeRecord({ key, value }: SealedRecord, keeps: (key: RowKey) => boolean): void {
+    if (key[1] === INDEXES_KEY[1] && Buffer.compare(key, INDEXES_KEY) === 0)
+      for (const index of indexesOfRecord(unseal(key, value) ?? undefined)) this.#indexes.add(index);
     const isHint = key[1] === HINTS.start[1] && Buffer.compare(key, HINTS.start) >= 0 && Buffer.compare(key, HINTS.end) < 0;
     const intact = isHint ? unseal(key, value) : null;
     if (intact === null) return;

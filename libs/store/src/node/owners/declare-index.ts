@@ -6,9 +6,26 @@ import { type ChangeVerdict, type Membership, rejected, withEntry } from '../../
 import { indexName } from '../../core/row/owner-entries.js';
 import { activateFeatures } from '../membership/activate-features.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
+import type { ChangeAnswer } from '../membership/member-changes.js';
 import { indexLimitProblem, indexNotReady } from './list-owners.js';
 
 const AGREEMENT_TIMEOUT_MS = 5_000;
+
+/** Settles once a majority has stored the epoch, or the attempt has failed. */
+export function addIndexes(
+  members: ClusterMembers,
+  indexes: readonly string[],
+  by: string,
+  atMs: number,
+  settle: (answer: ChangeAnswer) => void,
+): void {
+  activateFeatures(
+    members,
+    [INDEXES_FEATURE, ...indexes.map(indexFeature)],
+    { by, atMs, timeoutMs: AGREEMENT_TIMEOUT_MS },
+    settle,
+  );
+}
 
 /** Emits once a majority has stored the epoch. Unsubscribing does not withdraw the proposal. */
 export function declareIndex(members: ClusterMembers, request: IndexRequest, by: string, atMs: number): Observable<IndexReply> {
@@ -16,7 +33,7 @@ export function declareIndex(members: ClusterMembers, request: IndexRequest, by:
     const index = indexName(request);
     const problem = indexLimitProblem(indexesIn(members.membership?.features), index);
     if (problem !== null) throw indexNotReady(request.list, problem);
-    activateFeatures(members, [INDEXES_FEATURE, indexFeature(index)], { by, atMs, timeoutMs: AGREEMENT_TIMEOUT_MS }, (answer) => {
+    addIndexes(members, [index], by, atMs, (answer) => {
       if (!answer.ok) return subscriber.error(indexNotReady(request.list, answer.reason));
       subscriber.next({ epoch: answer.membership.epoch });
       subscriber.complete();

@@ -1,6 +1,6 @@
 /**
- * The background work on a node's indexes: dropping one, removing the orphans of damaged rows, and building one, in that order of
- * priority. Only one job runs at a time, so a drop also deletes whatever the job before it has written.
+ * The background work on a node's indexes: dropping one, removing the orphans of damaged rows, declaring a backup's indexes, and
+ * building one, in that order of priority. Only one job runs at a time, so a drop also deletes whatever the job before it has written.
  *
  * A job is a generator that yields each slice and each write, and is resumed with the result.
  */
@@ -25,13 +25,15 @@ export interface IndexUpkeepPorts extends IndexRowsPorts {
   readonly clock: Clock;
   /** False once the disk is near its reserve. */
   readonly hasRoom: () => boolean;
+  /** Tries to add indexes to the membership. */
+  readonly declare: (indexes: readonly string[], settled: () => void) => void;
 }
 
 export interface IndexStatus {
   /** `TABLE/LIST`. */
   readonly index: string;
   /** A build is `paused` while the disk is near its reserve. */
-  readonly phase: IndexState['phase'] | 'paused';
+  readonly phase: Exclude<IndexState['phase'], 'restored'> | 'paused';
 }
 
 type Step = (settle: SettleSlice<unknown>) => Cancel;
@@ -68,7 +70,10 @@ export class IndexUpkeep {
 
   status(): IndexStatus[] {
     const { lists, hasRoom } = this.ports;
-    return lists.states.map(({ name, phase }) => ({ index: name, phase: phase === 'building' && !hasRoom() ? 'paused' : phase }));
+    return lists.states.map(({ name, phase }) => ({
+      index: name,
+      phase: phase === 'ready' || phase === 'dropping' ? phase : hasRoom() ? 'building' : 'paused',
+    }));
   }
 
   /** Deletes every entry for an item that its row does not hold (F60). Calls `done` unless the storage fails. */
@@ -117,6 +122,7 @@ export class IndexUpkeep {
     const { lists, hasRoom } = this.ports;
     while (!lists.isSaving) {
       const [dropping, building] = ['dropping', 'building'].map((wanted) => lists.states.find(({ phase }) => phase === wanted));
+      const restored = lists.states.flatMap(({ name, phase }) => (phase === 'restored' ? name : []));
       if (dropping !== undefined) {
         yield* this.#deleteEntries(dropping.name, () => true);
         lists.dropped(dropping.name);
@@ -127,6 +133,9 @@ export class IndexUpkeep {
         for (const { name } of lists.states) yield* this.#sweep(name, purgeCount > 0);
         this.#isSweeping = false;
         for (const done of this.#purges.splice(0, purgeCount)) done();
+      } else if (restored.length > 0) {
+        yield (settle) => (this.ports.declare(restored, () => settle(null)), () => {});
+        return 'paused';
       } else if (building === undefined) break;
       else if (hasRoom()) yield* this.#buildSlice(building);
       else return 'paused';

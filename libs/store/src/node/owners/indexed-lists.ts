@@ -18,8 +18,8 @@ import type { ItemGains, RowIndexer } from '../rows/row-drafts.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import { startsWith } from '../walk/prefix-page.js';
 
-/** Writes maintain an index unless it is `dropping`. */
-const PHASES = ['building', 'ready', 'dropping'] as const;
+/** Writes maintain an index that is `building` or `ready`. A `restored` one comes from a backup, and is not in the membership yet. */
+const PHASES = ['building', 'ready', 'dropping', 'restored'] as const;
 
 export interface IndexState {
   readonly name: string;
@@ -28,7 +28,7 @@ export interface IndexState {
   position: Uint8Array;
 }
 
-const RECORD_KEY = nodeKey('n\0indexes');
+export const INDEXES_KEY = nodeKey('n\0indexes');
 const NO_BYTES = new Uint8Array(0);
 
 export class IndexedLists implements RowIndexer {
@@ -44,7 +44,7 @@ export class IndexedLists implements RowIndexer {
 
   constructor(private readonly engine: Pick<StorageEngine, 'get' | 'write'>) {
     // Without the record, each index is built again.
-    for (const state of unlessCorrupt(() => decodeStates(engine.get(RECORD_KEY)), [])) this.#states.set(state.name, state);
+    for (const state of unlessCorrupt(() => decodeStates(engine.get(INDEXES_KEY)), [])) this.#states.set(state.name, state);
     this.hasIndexes = this.#states.size > 0;
   }
 
@@ -64,8 +64,17 @@ export class IndexedLists implements RowIndexer {
   /** Adopts the indexes that the membership names. Each begins with a drop, so that it inherits no entries. */
   declared(names: readonly string[]): void {
     this.#declared = names;
-    const ended = this.states.filter(({ name, phase }) => phase !== 'dropping' && !names.includes(name)).map(({ name }) => name);
-    this.#drop([...ended, ...names.filter((name) => !this.#states.has(name))]);
+    const ended = this.states.filter((state) => isMaintained(state) && !names.includes(state.name)).map(({ name }) => name);
+    this.#drop([...ended, ...names.filter((name) => (this.#states.get(name)?.phase ?? 'restored') === 'restored')]);
+  }
+
+  /** Asks for an index that a backup had. Returns whether the membership names it. */
+  restore(name: string): boolean {
+    if (this.#declared?.includes(name) === true) return true;
+    if (this.#states.has(name)) return false;
+    this.#states.set(name, restoredState(name));
+    this.save();
+    return false;
   }
 
   /** Call this once an index has no entries left. */
@@ -83,7 +92,7 @@ export class IndexedLists implements RowIndexer {
   }
 
   record(): Mutation {
-    return { key: RECORD_KEY, value: this.#states.size === 0 ? null : encodeStates(this.states) };
+    return { key: INDEXES_KEY, value: this.#states.size === 0 ? null : encodeStates(this.states) };
   }
 
   save(): void {
@@ -97,8 +106,7 @@ export class IndexedLists implements RowIndexer {
 
   addEntries(batch: Mutation[], key: RowKey, gains: ItemGains, isInDoubt: boolean): void {
     const index = indexOfRow(key);
-    const phase = index === null ? undefined : this.#states.get(index)?.phase;
-    if (index === null || phase === undefined || phase === 'dropping') return;
+    if (index === null || !isMaintained(this.#states.get(index))) return;
     const { token } = namesOf(key);
     const add = (item: string, gain: number): void => {
       // Only a faulty peer can send an item with another name. Its key could be too long, or look like that of another item.
@@ -129,7 +137,7 @@ export class IndexedLists implements RowIndexer {
 
   /** Call this before deleting a record that may have been any entry. */
   rebuildAll(): void {
-    this.#drop([...this.#states.keys()]);
+    this.#drop(this.states.flatMap(({ name, phase }) => (phase === 'restored' ? [] : name)));
   }
 
   #drop(names: readonly string[]): void {
@@ -139,6 +147,17 @@ export class IndexedLists implements RowIndexer {
 }
 
 const NO_GAINS: ItemGains = new Map();
+
+const isMaintained = (state?: IndexState): boolean => state?.phase === 'building' || state?.phase === 'ready';
+
+const restoredState = (name: string): IndexState => ({ name, phase: 'restored', position: NO_BYTES });
+
+/** Returns the indexes that a backed-up node had, from its record at INDEXES_KEY. A damaged record names none. */
+export const indexesOfRecord = (record: Uint8Array | undefined): string[] =>
+  unlessCorrupt(() => decodeStates(record), []).flatMap(({ name, phase }) => (phase === 'dropping' ? [] : name));
+
+/** Returns the record at INDEXES_KEY with which a restored node declares these indexes. */
+export const recordOfRestored = (names: readonly string[]): Uint8Array => encodeStates(names.map(restoredState));
 
 function encodeStates(states: readonly IndexState[]): Uint8Array {
   const writer = new ByteWriter();

@@ -72,7 +72,7 @@ export class TableWalker {
     return this.#run(slice, [() => (from === undefined ? [] : [from])], () => read(open()), settle);
   }
 
-  /** Reads a page of each span, from one state of the table. The pool loads the start of each. */
+  /** Reads a page of the span. The pool loads its start. */
   byPrefix<T>(slice: PrefixSlice, read: (page: PrefixPage) => T, settle: SettleSlice<T>): Cancel {
     const page = (): PrefixPage => prefixPage(this.ports.engine, slice, slice.keyCount, this.#timeLimit());
     return this.#run(slice, [() => [slice.after ?? slice.prefix]], () => read(page()), settle);
