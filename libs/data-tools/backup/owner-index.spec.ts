@@ -31,7 +31,7 @@ async function indexedCluster(): Promise<WireCluster> {
 }
 
 test('[F57] a restore rebuilds the index without a declaration, in a running cluster and in new directories', async () => {
-  const [old, fresh] = await Promise.all([indexedCluster(), WireCluster.start({ clusterId: 'fresh', zones: ['a'] })]);
+  const [old, fresh] = await Promise.all([indexedCluster(), WireCluster.start({ clusterId: 'fresh' })]);
   const identity = processIdentity({ clusterId: 'fresh', name: 'operator', role: 'gateway' });
   const target = new TargetCluster({ seeds: fresh.members, identity, network: tcpNetwork() }, fresh.output);
   onTestFinished(() => (target.close(), fresh.end()));

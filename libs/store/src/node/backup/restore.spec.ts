@@ -38,6 +38,20 @@ describe('a restored cluster', () => {
     expect(later.list('ann')).toEqual(['contact']);
   });
 
+  it('[F57] builds the indexes of the backup on every node, without a declaration', () => {
+    const wishes = { table: 'user-sets', list: 'wishes' };
+    const cluster = testCluster({ seed: 4 });
+    cluster.advance(2_000);
+    cluster.run(cluster.node('a1').declareIndex(wishes, 'shop'));
+    cluster.advance(2_000);
+    const backup = new TestBackup(cluster);
+    const restored = testCluster({ seed: 5, nodesPerZone: 2 });
+    backup.restore(placedEverywhere(cluster, backup), restored);
+    restored.advance(5_000);
+    for (const name of restored.nodes)
+      expect(restored.node(name).stats().indexes).toEqual([{ index: 'user-sets/wishes', phase: 'ready' }]);
+  });
+
   it('[B2] takes what one node missed from the others, if all zones but one have the mark', () => {
     const cluster = testCluster({ seed: 9 });
     cluster.add('ann', 'alien');
