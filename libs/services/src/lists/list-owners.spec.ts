@@ -102,6 +102,16 @@ it('confirms a few candidates at a time, and shortens a page rather than miss th
   expect(most).toBeLessThanOrEqual(5);
 });
 
+it('ends a page after a fixed number of queries, however many rows of other lists the index passes', () => {
+  const { add, page, store } = shop();
+  add('emma', 'ann');
+  const candidates = vi.spyOn(store.ownerIndex, 'candidates');
+  for (let round = 0; round < 30; round++) candidates.mockReturnValueOnce(of({ rows: [], next: 'm.' }));
+  const first = page(10);
+  expect([first.owners, candidates.mock.calls.length]).toEqual([[], 20]);
+  expect(page(10, first.next)).toEqual({ owners: ['ann'], next: null });
+});
+
 it('accepts a cursor in another process, but only unchanged and for the same list and item', () => {
   const { add, page, store, clock, settled, context } = shop();
   add('emma', 'ann', 'bob');

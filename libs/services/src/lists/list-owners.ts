@@ -23,6 +23,8 @@ import type { IndexedService } from './list-service.js';
 
 /** A page is read in rounds of at most this many candidates, so that it can end early. */
 const ROUND_CANDIDATES = 100;
+/** A round can find no owner, as when Cassandra's index yields only rows of other lists. This bounds the cost of a page. */
+const ROUNDS_MAX = 20;
 /** A page starts no further round once it has used this fraction of its time. */
 const ROUNDS_TIME_SHARE = 1 / 3;
 /** With four, a caller that pages without a pause doubles the p99 of other requests. */
@@ -79,11 +81,12 @@ export function listOwners(declaration: ListDeclaration, { index, rows, clock }:
         const context = yielding(given);
         const startMs = clock.monotonicMs();
         const hasTime = (): boolean => clock.monotonicMs() - startMs < ROUNDS_TIME_SHARE * (context.deadlineMs - startMs);
-        const fill = (before: Found): Observable<Found> =>
+        const fill = (before: Found, round = 1): Observable<Found> =>
           readRound(query, limit - before.owners.length, before.next, context).pipe(
             concatMap(({ owners, next }) => {
               const found = { owners: [...before.owners, ...owners], next };
-              return next !== undefined && found.owners.length < limit && hasTime() ? fill(found) : of(found);
+              const isOpen = next !== undefined && found.owners.length < limit;
+              return isOpen && round < ROUNDS_MAX && hasTime() ? fill(found, round + 1) : of(found);
             }),
           );
         return fill({ owners: [], next: after === undefined ? undefined : openCursor(query, after) }).pipe(
