@@ -31,8 +31,8 @@ export const OWNER_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/node/backup/working-copy.ts',
     find: 'this.#indexes.add(index)',
     replace: 'void index',
-    foundBy: 'libs/data-tools/backup/owner-index.spec.ts',
-    test: 'a restore rebuilds the index',
+    foundBy: 'libs/store/src/node/backup/restore.spec.ts',
+    test: 'builds the indexes of the backup',
   },
   {
     name: 'page-passes-shortest-reply',
@@ -107,7 +107,7 @@ export const OWNER_MUTANTS: readonly Mutant[] = [
   {
     name: 'page-ends-at-wildcard-without-row',
     breaks: 'F60: every row with a wildcard is a candidate',
-    file: 'libs/store/src/node/owners/wildcards.ts',
+    file: 'libs/store/src/node/walk/wildcard-rows.ts',
     find: 'if (keys.length > 0 || !page.more) return { keys, damaged, more: page.more };',
     replace: 'return { keys, damaged, more: page.more && keys.length > 0 };',
     foundBy: INDEX_SPEC,

@@ -14,9 +14,9 @@ import type { Scheduler } from '../../ports/scheduler.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { PrefixPage } from '../walk/prefix-page.js';
 import type { SettleSlice, TableWalker } from '../walk/table-walker.js';
+import { rowsAt } from '../walk/wildcard-rows.js';
 import { type IndexedSlice, indexRows, type IndexRowsPorts, type RowSelection } from './index-rows.js';
 import type { IndexState } from './indexed-lists.js';
-import { rowsAt } from './wildcards.js';
 
 export interface IndexUpkeepPorts extends IndexRowsPorts {
   readonly engine: Pick<StorageEngine, 'scan' | 'write' | 'state'>;

@@ -12,9 +12,9 @@ import type { ClusterView } from '../membership/cluster-view.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import { type PrefixPage, startsWith } from '../walk/prefix-page.js';
 import type { TableWalker } from '../walk/table-walker.js';
+import { wildcardPage } from '../walk/wildcard-rows.js';
 import type { IndexUpkeep } from './index-upkeep.js';
 import type { IndexedLists } from './indexed-lists.js';
-import { wildcardPage } from './wildcards.js';
 
 export interface ListOwnersPorts {
   readonly options: { readonly engine: Pick<StorageEngine, 'scan'> };

@@ -1,11 +1,14 @@
-/** Finds the rows that wildcards stand for. A wildcard holds only a token, so the names come from the token index (F60). */
+/**
+ * Finds the rows that the wildcards of an index of owners stand for. A wildcard holds only a token, so the names come from the token
+ * index (F60). Call these functions only within a slice of the walker.
+ */
 import type { RowKey } from '@app/contracts';
 import type { Token } from '../../core/ring/token.js';
 import { ANY_ITEM, entriesOf, indexOfRow, ownerEntryKey, tokenOfEntry, wildcardKey } from '../../core/row/owner-entries.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import { type PrefixPage, prefixPage } from '../walk/prefix-page.js';
+import { type PrefixPage, prefixPage } from './prefix-page.js';
 
 type Table = Pick<StorageEngine, 'scan'>;
 
