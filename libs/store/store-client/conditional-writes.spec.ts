@@ -89,7 +89,7 @@ describe('contending increments', () => {
   });
 
   it('do not begin too late to finish, when more of them wait than a deadline has room for', () => {
-    const { cluster, contend, read } = scene();
+    const { cluster, contend } = scene();
     const names = ['a1', 'b1', 'c1'];
     for (const from of names)
       for (const to of names)

@@ -209,6 +209,25 @@ describe('[F60] a row in doubt', () => {
     for (const limit of [1, 2, 20]) expect(page(limit).sort()).toEqual(kept.toSorted());
   });
 
+  it('gets its entries again if a sweep ran while its token entry was missing', () => {
+    const wishes = new Wishes().index().add(['ann'], 'dune');
+    const { cluster } = wishes;
+    const key = wishesOf('ann');
+    const tokenEntry = { start: Buffer.from('\0t\0'), end: Buffer.from('\0t\x01') };
+    const lost: { key: Uint8Array; value: null }[] = [];
+    cluster.engine('a1').scan(tokenEntry, (entry) => void lost.push({ key: Uint8Array.from(entry), value: null }));
+    cluster.engine('a1').write(lost, () => {});
+    cluster.rotRecord('a1', entryKeysAt(cluster, 'a1', WISHES)[0]!, 3);
+    codeOf(() => candidatesAt(wishes, 'a1', 'dune'));
+    cluster.advance(10);
+    removeOrphans(wishes, 'a1');
+    cluster.node('a1').rows.ensureTokenEntry(key);
+    cluster.advance(10);
+    expect(candidatesAt(wishes, 'a1', 'dune')).toEqual(['ann:wishes']);
+    cluster.advance(70_000);
+    expect(wishes.entriesAt('a1')).toEqual(['ann:wishes dune']);
+  });
+
   it('replaces an entry that fails its checksum', () => {
     const wishes = new Wishes().index().add(['ann'], 'dune');
     const { cluster } = wishes;

@@ -102,7 +102,7 @@ export class RowStore {
     inlineRowBytes = INLINE_ROW_BYTES,
     private readonly containment = new Containment(),
     private readonly admission = ADMIT_ALL,
-    indexer?: RowIndexer,
+    private readonly indexer?: RowIndexer,
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
     const onDurable = (key: RowKey, before: RowHeader, after: RowHeader, { gains, growth, isCold }: DraftChange): void => {
@@ -458,15 +458,17 @@ export class RowStore {
 
   /**
    * Repairs the row's order index and token index entry. Uses the latest view, because this batch follows any writes in flight.
+   * The row also gets a wildcard, because a sweep that could not find it by its token has deleted its owner entries (F60).
    */
   rewriteIndexes(key: RowKey, settle: Settle): void {
-    const tokenEntry: Mutation = { key: tokenIndexKey(key), value: NO_BYTES };
-    if (this.isQuarantined(key)) return this.engine.write([tokenEntry], settle);
+    const entries: Mutation[] = [{ key: tokenIndexKey(key), value: NO_BYTES }];
+    this.indexer?.addEntries(entries, key, new Map(), true);
+    if (this.isQuarantined(key)) return this.engine.write(entries, settle);
     const batch = this.#plan(key, settle, (draft) => {
       const items = draft.inline === null ? this.#latestItems(key, draft) : NO_ITEMS;
       const order = orderIndexRepair(this.engine, key, items, this.siblingRuleOf(key.table));
       this.#drafts.release(key, draft);
-      return isEmpty(draft.header) ? order : [tokenEntry, ...order];
+      return isEmpty(draft.header) ? order : [...entries, ...order];
     });
     if (batch === null) return;
     this.engine.write(batch, (error) => {
