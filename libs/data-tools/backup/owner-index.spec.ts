@@ -1,6 +1,6 @@
 /** Tests what becomes of an index of owners in real files: in a backup, and in a purge. */
 import fs from 'node:fs';
-import { lastValueFrom } from 'rxjs';
+import { lastValueFrom, tap } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { setOf } from '@app/list-store/testing';
 import { namesOf, processIdentity } from '@app/store';
@@ -51,6 +51,20 @@ test('[F57] a restore rebuilds the index without a declaration, in a running clu
   await old.stopNode('a1');
   await old.startAll();
   await expect.poll(() => old.nodes.get('a1')!.node.stats().indexes, PATIENT).toEqual([]);
+});
+
+test('a restore leaves out the index if a node of the running cluster runs 0.4.0', async () => {
+  const [old, fresh] = await Promise.all([indexedCluster(), WireCluster.start({ clusterId: 'fresh', zones: ['a'] })]);
+  const identity = processIdentity({ clusterId: 'fresh', name: 'operator', role: 'gateway' });
+  const target = new TargetCluster({ seeds: fresh.members, identity, network: tcpNetwork() }, fresh.output);
+  onTestFinished(() => (target.close(), fresh.end()));
+  const { node } = fresh.nodes.get('a1')!;
+  const { restore } = node;
+  node.restore = (request) => restore(request).pipe(tap((reply) => Reflect.deleteProperty(reply ?? {}, 'takesIndexes')));
+  await old.backUp();
+  const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
+  await withRows({ ...opened, storeId: 'fresh' }, old.output, (rows) => target.fill(rows));
+  expect([node.rows.header(CART).itemCount, node.stats().indexes ?? []]).toEqual([1, []]);
 });
 
 test('[F60] after damage and a purge, no file has the entry of a lost item', async () => {

@@ -33,7 +33,7 @@ export { ByteWriter } from './core/codec/byte-writer.js';
 export { decodeProposal, isProposal, laneOf } from './core/conditions/decree.js';
 export { indexName, indexOfRow } from './core/row/owner-entries.js';
 export { indexNotReady } from './node/owners/list-owners.js';
-export { FORMAT_9_FEATURE } from './core/membership/features.js';
+export { FORMAT_9_FEATURE, indexesIn } from './core/membership/features.js';
 /** @internal */
 export { overflowNotActive } from './node/membership/activate-overflow.js';
 export { followedBy } from './core/row/superseded-dots.js';

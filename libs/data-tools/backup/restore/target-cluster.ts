@@ -3,7 +3,7 @@ import { readRing } from '@app/cluster-admin';
 import { STORED_TABLES, SYSTEM_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { waitUntil } from '@app/runtime';
-import { ringOf, tokenOf, type NodeRestoreState } from '@app/store';
+import { indexesIn, ringOf, tokenOf, type NodeRestoreState } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import type { WireIdentity, WireNetwork } from '@app/wire';
@@ -64,7 +64,16 @@ export class TargetCluster {
     const tables = STORED_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
     for (const table of tables) total += await countRows(rows, table);
-    const states = await this.#untilReady([...tables, ...(await rows.features())], false);
+    const features = [...tables, ...(await rows.features())];
+    const forRows = features.filter((name) => indexesIn([name]).length === 0);
+    let states = await this.#untilReady(forRows, false);
+    if (forRows.length < features.length) {
+      if (states.every((one) => one.takesIndexes)) states = await this.#untilReady(features, false);
+      else
+        this.output.warn(
+          'A store node runs 0.4.0, so the indexes are built only when the applications declare them after the upgrade.',
+        );
+    }
     const { ring: current, epochMark } = states[0]!;
     const takesRecords = states.every((one) => one.takesRecords) ? this.storeId : null;
     const ring = ringOf(current.members, current.replicationFactor);

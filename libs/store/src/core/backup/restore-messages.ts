@@ -46,6 +46,8 @@ export interface NodeRestoreState {
   readonly isIdle: boolean;
   /** Absent in releases that accept only a DifferencePart. */
   readonly takesRecords?: true;
+  /** Absent in releases that have no indexes of owners. */
+  readonly takesIndexes?: true;
   /** The id from which the node derives the hash in a RecordPart. Absent in releases that always use the cluster id. */
   readonly storeId?: string;
 }

@@ -69,6 +69,7 @@ function inspect(node: NodeParts, ring: RingReply, activate: readonly string[]):
     tablesWithRows: [...node.tables.keys()].filter((table) => hasRows(node, table)),
     isIdle: node.operations.isIdle,
     takesRecords: true,
+    takesIndexes: true,
     storeId: node.regions.links.own.storeId,
   };
 }
