@@ -94,7 +94,7 @@ export async function owners(bench: Bench): Promise<Finding> {
     log(prose`an owner costs ${smallUs} µs in the small table, and ${largeUs} µs in the large one`);
 
     await pairedRounds([plain, indexed], 1, (list) => usPerAdd(list, 0));
-    const [plainUs, indexedUs] = await pairedRounds([plain, indexed], 2 * size.duetRounds, usPerAdd);
+    const [plainUs, indexedUs] = await pairedRounds([plain, indexed], 6 * size.duetRounds, usPerAdd);
     const { ratio, error } = ratioOf({ rounds: indexedUs }, { rounds: plainUs });
     log(prose`an indexed add costs ${ratio} ± ${error} times a plain one`);
 
