@@ -6,7 +6,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { availableParallelism, cpus, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { answerHelp } from '@app/terminal';
@@ -119,7 +119,7 @@ async function main(): Promise<void> {
   process.once('exit', () => {
     if (write && unfinished.size > 0) log(`to finish, run: npm run bench -- --write --only ${[...unfinished].join(',')}`);
   });
-  const machine = `Measured on ${availableParallelism()} cores with Node ${process.version}.`;
+  const machine = `Measured on ${availableParallelism()} cores (${cpus()[0]?.model.trim()}) with Node ${process.version}.`;
   for (const name of names) {
     const startMs = performance.now();
     // A failure does not prevent the other parts from running.
