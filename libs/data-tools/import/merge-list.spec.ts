@@ -172,13 +172,13 @@ describe.each(Object.keys(ENGINES).flatMap((name) => ['user-sets', 'user-maps'].
       async (subject) => {
         const { clock, load, erase, stored, said } = await open(engine, table, MONTH);
         for (const erased of [subject, 'bob/notes', '@bob']) await erase(erased);
-        clock.advance(2 * DAY_MS);
-        const rows = ['ann tea 3', 'ann jam -', 'ann rye -1', 'bob tea 3'];
+        clock.advance(0.02 * DAY_MS);
+        const rows = ['ann tea 3', 'ann jam -', 'ann rye -0.01', 'bob tea 3'];
         const options = { undated: new Date(clock.wallMs()).toISOString(), force: true };
         expect(await load(rows, { ...options, dryRun: true })).toMatchObject({ erasedItems: 2, copiedItems: 0 });
         expect(await load(rows, options)).toMatchObject({ isComplete: true, erasedItems: 2, copiedItems: 2 });
         expect(said.at(-1)).toBe('2 lists found, 2 imported, 2 items added, 2 skipped as undated or older than an erasure');
-        expect([await stored(), await stored('bob')]).toEqual([['rye -1 file'], ['tea 3 file']]);
+        expect([await stored(), await stored('bob')]).toEqual([['rye 0 file'], ['tea 3 file']]);
       },
     );
 
