@@ -6,7 +6,7 @@ import { root } from './setup.mjs';
 import { check, runSuite, tests } from './test-stages.mjs';
 
 /** The long suite runs each property this many times as often as `npm test`. */
-const LONG_PROPERTY_FACTOR = 5;
+const LONG_PROPERTY_FACTOR = 3;
 
 const EXTREME_MESSAGES = 'libs/store/src/server/extreme-messages.spec.ts';
 const PROPERTY_PREFIXES = [

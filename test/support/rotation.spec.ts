@@ -23,8 +23,14 @@ describe('a rotating file', () => {
 
   it('does not check a history against the guarantees, because such a test must run every time', () => {
     const checksHistory = /@app\/history|(recorded|remote)-devices\.js|promises\.addsLost/;
-    // This file loses adds on purpose, in order to test the drill.
-    const others = files.filter((file) => file !== 'test/system/drill/broken-applications.long-spec.ts');
+    const exceptions = [
+      // This file loses adds on purpose, in order to test the drill.
+      'test/system/drill/broken-applications.long-spec.ts',
+      // These follow the manual, for minutes. Their faults also occur in test/system/faults and in the test of membership.
+      'test/system/applications/book-shop.long-spec.ts',
+      'test/system/operations/operators-year.long-spec.ts',
+    ];
+    const others = files.filter((file) => !exceptions.includes(file));
     expect(others.filter((file) => checksHistory.test(readFileSync(file, 'utf8')))).toEqual([]);
   });
 });

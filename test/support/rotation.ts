@@ -1,7 +1,7 @@
 /**
- * The planted bugs, the simulator's later seeds, and slow tests of tools, defaults, packaging, monitoring and the web pages, run in
- * rotation in `npm run test:long`. All other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
- * reappears.
+ * The planted bugs, the simulator's later seeds, most drills, and slow tests of procedures, tools, defaults, packaging, monitoring
+ * and the web pages, run in rotation in `npm run test:long`. All other tests run every time. Never list a test here whose
+ * subject is that no add is lost, or that no removed film reappears.
  */
 import { COMMIT } from './commit-under-test.js';
 
@@ -13,6 +13,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/browser/console.long-spec.ts',
     'test/system/defaults/backups.long-spec.ts',
     'test/system/defaults/imports.long-spec.ts',
+    'test/system/operations/workers.long-spec.ts',
     'test/system/applications/examples.long-spec.ts',
     'test/system/drill/drill.long-spec.ts',
     'test/system/http/films.long-spec.ts',
@@ -24,6 +25,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'libs/local-cluster/src/local-cluster.e2e-spec.ts',
     'libs/nest/src/events/long-lists.long-spec.ts',
     'test/system/applications/because-you-liked.long-spec.ts',
+    'test/system/applications/book-shop.long-spec.ts',
     'test/system/operations/cache.long-spec.ts',
     'libs/client/src/offline/queue-costs.long-spec.ts',
     'test/system/defaults/access.long-spec.ts',
@@ -39,6 +41,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/costs/list-costs.long-spec.ts',
     'test/system/applications/nest-conventions.long-spec.ts',
     'test/system/drill/broken-applications.long-spec.ts',
+    'test/system/operations/operators-year.long-spec.ts',
     'test/repository/site.long-spec.ts',
     'test/support/stall-monitor.e2e-spec.ts',
     'test/system/browser/local-regions.long-spec.ts',
@@ -52,6 +55,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/system/applications/nest-applications.long-spec.ts',
     'test/system/defaults/commands.long-spec.ts',
     'test/system/defaults/devices.long-spec.ts',
+    'test/system/defaults/disks.long-spec.ts',
     'test/system/defaults/leaving.long-spec.ts',
     'test/system/operations/region-drain.long-spec.ts',
     'test/system/engines/nearest-replicas.long-spec.ts',

@@ -10,9 +10,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { shareOf } from '../../support/rotation.js';
 
-const DRILLS = [
-  'zone-kill',
+/** CI runs a fifth of these. */
+const OTHER_DRILLS = [
   'zone-partition',
   'zone-partition-one-way',
   'zone-slow',
@@ -26,6 +27,7 @@ const DRILLS = [
   'lossy-link',
   'overload',
 ];
+const DRILLS = ['zone-kill', ...shareOf(OTHER_DRILLS)];
 /** The measurements that do not depend on the machine's speed. */
 const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 
