@@ -11,11 +11,13 @@ import { connectListStore, whenReady } from '@app/store-client';
 import { SeededRandom, systemClock } from '@app/time';
 import { p99 } from '../test/support/load/timed-load.js';
 import type { Bench } from './bench.js';
+import { storeStates } from './cluster-state.js';
 import { Workload } from './comparison/workload.js';
 import { mean, ratioOf, untilQuiet } from './duet/lockstep.js';
 import { SteadyLoad } from './housekeeping/steady-load.js';
 import { pairedRounds } from './paired-rounds.js';
 import { type Finding, prose } from './report.js';
+import { withSharedCheckpoints, type WriteRound } from './shared-checkpoints.js';
 import { sumOfCpu } from './system-counters.js';
 import { startTriptych } from './targets.js';
 
@@ -28,7 +30,7 @@ const CALL_TIMEOUT_MS = 2_000;
 const SMALL_SHARE = 0.01;
 const PAGE_READINGS = 5;
 const ADDED_ITEMS = 10_000;
-/** The rounds alternate between groups of users, so that no list gets more than about ten items. */
+/** The rounds alternate between groups of users, so that no list gets more than about 20 items. */
 const ADDER_GROUPS = 4;
 
 const context = (): CallContext => serviceContext('bench', systemClock.monotonicMs() + CALL_TIMEOUT_MS, 'write');
@@ -53,6 +55,11 @@ export async function owners(bench: Bench): Promise<Finding> {
     await untilQuiet(() => [cpuUs()]);
     return cpuUs() - beforeUs;
   };
+  const engineTotals = async (): Promise<{ checkpoints: number; logBytes: number }> => {
+    const states = await storeStates(server.cluster);
+    const total = (name: 'checkpoints' | 'logBytes'): number => states.reduce((sum, { store }) => sum + store.engine[name], 0);
+    return { checkpoints: total('checkpoints'), logBytes: total('logBytes') };
+  };
   const fill = (item: string, count: number): Promise<unknown> =>
     concurrently(Array(count).keys(), inFlight, (at) => patiently(() => indexed.add({ user: `owner-${at}`, item }, context())));
   let slowestPageMs = 0;
@@ -72,13 +79,16 @@ export async function owners(bench: Bench): Promise<Finding> {
     await cpuOf(read);
     return (await cpuOf(read)) / PAGE_READINGS / few;
   };
-  const usPerAdd = async (list: typeof plain, round: number): Promise<number> => {
+  const roundOfAdds = async (list: typeof plain, round: number): Promise<WriteRound> => {
     const [random, count] = [new SeededRandom(round + 1), few];
     const add = (at: number) =>
       patiently(() =>
         list.add({ user: `adder-${round % ADDER_GROUPS}-${at}`, item: `book-${random.below(ADDED_ITEMS)}` }, context()),
       );
-    return (await cpuOf(() => concurrently(Array(count).keys(), inFlight, add))) / count;
+    const before = await engineTotals();
+    const us = (await cpuOf(() => concurrently(Array(count).keys(), inFlight, add))) / count;
+    const after = await engineTotals();
+    return { us, loggedBytes: after.checkpoints === before.checkpoints ? after.logBytes - before.logBytes : null };
   };
 
   try {
@@ -93,8 +103,8 @@ export async function owners(bench: Bench): Promise<Finding> {
     const largeUs = await usPerOwner();
     log(prose`an owner costs ${smallUs} µs in the small table, and ${largeUs} µs in the large one`);
 
-    await pairedRounds([plain, indexed], 1, (list) => usPerAdd(list, 0));
-    const [plainUs, indexedUs] = await pairedRounds([plain, indexed], 6 * size.duetRounds, usPerAdd);
+    await pairedRounds([plain, indexed], 1, (list) => roundOfAdds(list, 0));
+    const [plainUs, indexedUs] = withSharedCheckpoints(await pairedRounds([plain, indexed], 4 * size.duetRounds, roundOfAdds));
     const { ratio, error } = ratioOf({ rounds: indexedUs }, { rounds: plainUs });
     log(prose`an indexed add costs ${ratio} ± ${error} times a plain one`);
 
@@ -112,7 +122,7 @@ export async function owners(bench: Bench): Promise<Finding> {
       summary: prose`Without HTTP, an add to an indexed list costs ${ratio} ± ${error} times the CPU of a plain one. Reading ${many} owners
         takes ${pagingSeconds} s, during which requests have ${slowdown} times their usual p99. A page costs ${smallUs} µs per owner in a
         table of ${few} lists, and ${largeUs} µs in one of ${many}.`,
-      how: `One process runs the service of a list in ${zones} zones. The costs are the CPU time of that process and of the store nodes. The gateways serve ${size.housekeepingPerSecond} mixed requests/s before and while it reads pages of ${PAGE_MAX} owners without a pause.`,
+      how: `One process runs the service of a list in ${zones} zones. The costs are the CPU time of that process and of the store nodes. Checkpoints are charged by the bytes that each kind of add logs. The gateways serve ${size.housekeepingPerSecond} mixed requests/s before and while it reads pages of ${PAGE_MAX} owners without a pause.`,
       goals: [
         { what: 'CPU of an indexed add, relative to a plain one', value: ratio, atMost: 1.15, unit: '' },
         { what: 'p99 while reading the owners of an item, relative to a calm cluster', value: slowdown, atMost: 2, unit: '' },
