@@ -1,5 +1,5 @@
 /**
- * The planted bugs, the simulator's later seeds, most drills, and slow tests of procedures, tools, defaults, packaging, monitoring
+ * The planted bugs, the simulator's later seeds, most drills, and slow tests of procedures, tools, defaults, costs, packaging, monitoring
  * and the web pages, run in rotation in `npm run test:long`. All other tests run every time. Never list a test here whose
  * subject is that no add is lost, or that no removed film reappears.
  */
@@ -23,6 +23,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   ],
   [
     'libs/local-cluster/src/local-cluster.e2e-spec.ts',
+    'test/costs/calls-per-request.e2e-spec.ts',
     'libs/nest/src/events/long-lists.long-spec.ts',
     'test/system/applications/because-you-liked.long-spec.ts',
     'test/system/applications/book-shop.long-spec.ts',

@@ -70,7 +70,7 @@ class Writer {
 /** Runs a command that must succeed, and returns its standard output. */
 async function run(...args: string[]): Promise<string[]> {
   const result = await triptych(args, { TRIPTYCH_DATA: cluster!.dataDirectory });
-  expect(result).toMatchObject({ code: 0 });
+  expect(result.code, JSON.stringify(result)).toBe(0);
   return result.lines;
 }
 
