@@ -69,11 +69,15 @@ export function openState(
     const remedy = 'replace it with a copy of the same file from another host';
     throw new CommandError(`${path.join(directory, 'state.json')} is missing or damaged: ${remedy}`);
   }
-  return new ClusterState(entries ?? {}, clock, (changed) => write(files, directory, 'state.json', { entries: changed }));
+  return new ClusterState(entries ?? {}, clock, (changed) =>
+    files.replaceInBackground(path.join(directory, 'state.json'), textOf({ entries: changed })),
+  );
 }
 
+const textOf = (content: object): string => `${JSON.stringify({ format: FORMAT, ...content })}\n`;
+
 const write = (files: AgentFiles, directory: string, name: string, content: object): void =>
-  files.replace(path.join(directory, name), `${JSON.stringify({ format: FORMAT, ...content })}\n`);
+  files.replace(path.join(directory, name), textOf(content));
 
 /** Returns null if the file is missing, or is damaged and expendable. */
 function read<T>(files: AgentFiles, directory: string, name: string, { isExpendable = false } = {}): T | null {

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { type CertifiedKey, fingerprintOf, newCredential } from '@app/certificates';
-import { replaceFile } from '@app/files';
+import { replaceFile, replaceFileInBackground } from '@app/files';
 import type { LocalSockets } from '@app/runtime';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { AdminClient } from './admin-client.js';
@@ -14,6 +14,8 @@ export interface AgentFiles {
   read(file: string): string | null;
   /** Replaces the file atomically and durably. */
   replace(file: string, text: string): void;
+  /** Like `replace`, but without blocking. Calls for the same file must not overlap. */
+  replaceInBackground(file: string, text: string): Promise<void>;
   /** Creates a directory that only its owner can read, unless it exists. */
   createDirectory(directory: string): void;
   /** Returns the names in a directory, or none if it does not exist. */
@@ -44,6 +46,7 @@ export const systemFiles: AgentFiles = {
     }
   },
   replace: (file, text) => replaceFile(file, text),
+  replaceInBackground: replaceFileInBackground,
   createDirectory: (directory) => void mkdirSync(directory, { recursive: true, mode: 0o700 }),
   list: (directory) => (existsSync(directory) ? readdirSync(directory) : []),
   remove: (directory) => rmSync(directory, { recursive: true, force: true }),

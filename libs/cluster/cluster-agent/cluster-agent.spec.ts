@@ -4,8 +4,10 @@ import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { secretOf } from '@app/admin-api';
 import { newAuthority, newCredential } from '@app/certificates';
+import { replaceFileInBackground } from '@app/files';
 import { errorWith } from '../../contracts/src/testing/error-with.js';
 import { AdminClient } from './admin-client.js';
+import { systemFiles } from './agent-ports.js';
 import { enroll } from './enrollment.js';
 import type { GatewayAgent } from './gateway-agent.js';
 import { readJoinToken } from './join-token.js';
@@ -225,6 +227,33 @@ describe('the cluster state', () => {
     await expect(a.agent.write({ variables: { A: '2' } })).rejects.toMatchObject({ code: 'STORE_WRITE_UNCERTAIN' });
     const again = await cluster.start(cluster.directoriesOf('c').store);
     await cluster.eventually(() => expect(again.agent.state.get('variables')).toEqual({ A: '2' }));
+  });
+
+  it('blocks no process while the disks are slow, and acknowledges a write only once a majority has it on disk', async () => {
+    const { a, b, c } = await agentCluster().threeHosts();
+    const disks = Promise.withResolvers<void>();
+    const blocking = vi.spyOn(systemFiles, 'replace');
+    const background = vi.spyOn(systemFiles, 'replaceInBackground').mockImplementation(async (file, text) => {
+      if (!file.startsWith(a.agent.options.directory)) await disks.promise;
+      await replaceFileInBackground(file, text);
+    });
+    onTestFinished(() => {
+      disks.resolve();
+      for (const spy of [blocking, background]) spy.mockRestore();
+    });
+    const onAcknowledged = vi.fn<() => void>();
+    const write = a.agent.write({ variables: { TRIPTYCH_AUTH: 'slow' } }).then(onAcknowledged);
+    await vi.waitFor(() =>
+      [b, c].forEach(({ agent }) => expect(agent.state.get('variables')).toEqual({ TRIPTYCH_AUTH: 'slow' })),
+    );
+    await a.agent.state.saved();
+    await a.agent.refresh();
+    expect(onAcknowledged).not.toHaveBeenCalled();
+    disks.resolve();
+    await write;
+    const files = [a, b, c].map(({ agent }) => readFileSync(path.join(agent.options.directory, 'state.json'), 'utf8'));
+    expect(files.filter((text) => text.includes('"slow"')).length).toBeGreaterThanOrEqual(2);
+    expect(blocking).not.toHaveBeenCalled();
   });
 
   it('is not overwritten by a node that is cut off: that node neither rotates keys nor names a host', async () => {

@@ -171,6 +171,7 @@ export abstract class ClusterAgent {
     this.running.unsubscribe();
     await this.leave();
     this.context.client.close();
+    await this.state.saved();
   }
 
   /** Called by Nest. */
@@ -201,7 +202,7 @@ export abstract class ClusterAgent {
     const changed = (): void => {
       clock.activity?.note();
       void this.certificates.update();
-      if (state.saveFailure) log.warn({ reason: state.saveFailure }, 'cannot save the cluster state; will retry');
+      void state.saved().then((reason) => reason === null || log.warn({ reason }, 'cannot save the cluster state; will retry'));
     };
     this.running.add(state.changes$.subscribe(changed));
     this.every(SYNC_INTERVAL_MS, () => void this.#tick(), idleIntervalMs);

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { AUDIT_ENTRIES_MAX, ClusterState } from './cluster-state.js';
 import { change, type StateChanges } from './state-keys.js';
 
@@ -69,7 +69,7 @@ it('keeps only the latest audit entries, and forgets old invitations but no revo
   ]);
 });
 
-it('applies a change that it cannot save, and saves it later', () => {
+it('applies a change that it cannot save, and saves it later', async () => {
   const saved: unknown[] = [];
   let isFull = true;
   const state = new ClusterState({}, at(1), (entries) => {
@@ -77,8 +77,27 @@ it('applies a change that it cannot save, and saves it later', () => {
     saved.push(entries);
   });
   state.set({ variables: {} });
-  expect([state.get('variables'), state.saveFailure]).toEqual([{}, 'the disk is full']);
+  expect([state.get('variables'), await state.saved()]).toEqual([{}, 'the disk is full']);
   isFull = false;
   state.save();
-  expect([saved, state.saveFailure]).toEqual([[state.entriesFor('store')], null]);
+  expect([await state.saved(), saved]).toEqual([null, [state.entriesFor('store')]]);
+});
+
+it('writes once for all changes made during a write, and reports a change as saved only after a write that includes it', async () => {
+  const writes: { keys: string[]; end: () => void }[] = [];
+  const state = new ClusterState({}, at(1), (entries) => new Promise((end) => writes.push({ keys: Object.keys(entries), end })));
+  state.set({ variables: {} });
+  await vi.waitFor(() => expect(writes).toHaveLength(1));
+  const first = state.saved();
+  state.set({ 'token-secrets': [] });
+  state.set({ authorities: [] });
+  const onSaved = vi.fn<() => void>();
+  const second = state.saved().then(onSaved);
+  writes[0]!.end();
+  await first;
+  await vi.waitFor(() => expect(writes).toHaveLength(2));
+  expect(onSaved).not.toHaveBeenCalled();
+  writes[1]!.end();
+  await second;
+  expect(writes.map(({ keys }) => keys)).toEqual([['variables'], ['variables', 'token-secrets', 'authorities']]);
 });

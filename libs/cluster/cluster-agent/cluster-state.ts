@@ -5,6 +5,8 @@
  *
  * Merging is commutative, associative and idempotent, so all processes converge. A write supersedes every version that the writer
  * has seen. Clocks decide only between concurrent writes.
+ *
+ * Changes are saved in the background. Each one reaches all processes at once, so a blocking write to slow disks would stop every zone.
  */
 import { createHash } from 'node:crypto';
 import { type Observable, Subject } from 'rxjs';
@@ -39,21 +41,23 @@ type Prefix =
 export class ClusterState {
   #entries: Map<string, StateEntry>;
   readonly #derived = new Map<string, unknown>();
+  #saved: Promise<string | null> = Promise.resolve(null);
+  #isSaveWaiting = false;
   readonly #changes$ = new Subject<void>();
   /** Emits synchronously after each change. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
 
   /**
-   * Why the current entries could not be saved, or null. Changes take effect in memory even if saving fails, so that a full disk
+   * Why the last attempt to save the entries failed, or null. Changes take effect in memory even if saving fails, so that a full disk
    * cannot block a revocation.
    */
   saveFailure: string | null = null;
 
-  /** @param write stores the entries durably, or throws */
+  /** @param write stores the entries durably, or rejects. Its calls never overlap. */
   constructor(
     entries: StateEntries,
     private readonly clock: Pick<Clock, 'wallMs'>,
-    private readonly write: (entries: StateEntries) => void = () => {},
+    private readonly write: (entries: StateEntries) => Promise<void> | void = () => {},
   ) {
     this.#entries = new Map(Object.entries(entries));
   }
@@ -104,14 +108,25 @@ export class ClusterState {
     this.#changes$.next();
   }
 
-  /** Every change calls this. Call it again to retry after a failure. */
+  /** Every change calls this. Call it again to retry after a failure. The changes made during one write share the next. */
   save(): void {
-    try {
-      this.write(Object.fromEntries(this.#entries));
-      this.saveFailure = null;
-    } catch (error) {
-      this.saveFailure = (error as Error).message;
-    }
+    if (this.#isSaveWaiting) return;
+    this.#isSaveWaiting = true;
+    this.#saved = this.#saved.then(async () => {
+      this.#isSaveWaiting = false;
+      try {
+        await this.write(Object.fromEntries(this.#entries));
+        this.saveFailure = null;
+      } catch (error) {
+        this.saveFailure = (error as Error).message;
+      }
+      return this.saveFailure;
+    });
+  }
+
+  /** Resolves to null once the current entries are on disk, or to the reason why they could not be saved. */
+  saved(): Promise<string | null> {
+    return this.#saved;
   }
 
   /** Returns the entries that a process with this role may have. */

@@ -18,6 +18,7 @@ export async function openAgent(options: AgentOptions, log: AgentLog, ports: Age
   const agent = agentOf(options, ownIdentity(options, stored, ports), log, ports);
   try {
     await agent.start(stored === null);
+    await agent.state.saved();
     return agent;
   } catch (error) {
     await agent.stop();

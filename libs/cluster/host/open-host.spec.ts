@@ -203,6 +203,7 @@ describe('three hosts', () => {
     const stop = new AbortController();
     const state = openState(at('d', 'cluster/gateway'), systemClock);
     state.merge(openState(at('a', 'cluster/store'), systemClock).entriesFor('gateway'));
+    await state.saved();
     const waiting = open('d', {}, {}, stop.signal);
     await vi.waitFor(() => expect(logged.join()).toContain('waiting for a store node to respond'), 10_000);
     stop.abort();
@@ -210,14 +211,15 @@ describe('three hosts', () => {
   });
 
   it('start only the roles that have not been removed, and say so', async () => {
-    const remove = (role: 'store' | 'gateway', name: string): void => {
+    const remove = (role: 'store' | 'gateway', name: string) => {
       const state = openState(at('a', 'cluster', role), systemClock);
       state.set(change(`removed/${state.get(`process/${name}`)!.key}`, { name, role }));
+      return state.saved();
     };
-    remove('gateway', 'gateway-a1');
+    await remove('gateway', 'gateway-a1');
     expect(Object.keys(await variablesOf('a'))).toEqual(['store', 'unlock']);
     expect(logged.at(-1)).toContain('removed from the cluster');
-    remove('store', 'a1');
+    await remove('store', 'a1');
     await expect(open('a')).rejects.toThrow('a1 was removed from the cluster, and gateway-a1 was removed');
   });
 });

@@ -1,4 +1,5 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 /**
@@ -17,6 +18,16 @@ export function replaceFile(
   writeFileSync(next, content, { mode, flush: true });
   renameSync(next, file);
   syncDirectory(path.dirname(file));
+}
+
+/** Like `replaceFile`, but a slow disk does not block the event loop. Calls for the same file must not overlap. */
+export async function replaceFileInBackground(file: string, content: string): Promise<void> {
+  const next = `${file}.next`;
+  await rm(next, { force: true });
+  await writeFile(next, content, { mode: 0o600, flush: true });
+  await rename(next, file);
+  const directory = await open(path.dirname(file), 'r');
+  await directory.sync().finally(() => directory.close());
 }
 
 /** Makes the creation, renaming and removal of the directory's entries durable. */

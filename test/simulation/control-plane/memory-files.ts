@@ -15,6 +15,10 @@ export class MemoryFiles implements AgentFiles {
     this.#files.set(file, text);
   }
 
+  async replaceInBackground(file: string, text: string): Promise<void> {
+    this.replace(file, text);
+  }
+
   createDirectory(): void {}
 
   list(directory: string): string[] {

@@ -36,13 +36,14 @@ export function invitationRoutes(agent: StoreAgent): AdminRoute[] {
         'second to 7 days, and defaults to one hour. For a host, `zone`, `replaces` and `gone` are optional. Returns `{"id": ' +
         '..., "token": ..., "expiresAt": ...}`.',
       body: Request,
-      handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): CreatedInvitation {
+      async handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): Promise<CreatedInvitation> {
         const id = Buffer.from(agent.random.bytes(8)).toString('hex');
         const expiresAtMs = clock.wallMs() + lifetimeMs;
         // A forwarded call has no key, so look the caller up by name.
         const byKey = caller.key ?? [...operatorsIn(state), ...processesIn(state)].find(({ name }) => name === caller.name)?.key;
         // Only this node needs the invitation, so no majority is required.
         state.set(change(`invitation/${id}`, { grant, by: caller.name, byKey, issuer: options.name, expiresAtMs }));
+        await state.saved();
         const address = { host: options.address.host, port: options.address.adminPort };
         return {
           id,

@@ -29,9 +29,9 @@ export function entriesRoute(agent: ClusterAgent): AdminRoute {
     access: 'store',
     body: Entries,
     bodyMaxBytes: STATE_MAX_BYTES,
-    handle({ entries }) {
+    async handle({ entries }) {
       agent.state.merge(entries);
-      const { saveFailure } = agent.state;
+      const saveFailure = await agent.state.saved();
       if (saveFailure !== null) throw new TriptychError('STORE_READ_ONLY', `cannot save the cluster state: ${saveFailure}`);
       return {};
     },

@@ -30,6 +30,8 @@ export class StatePushes {
     const failed = await withMajority(state, async (store) => {
       if (!(await this.#push(store, entries))) throw new Error('not stored');
     });
+    // An enrollment relies on this node's copy, even without a majority.
+    await state.saved();
     if (failed === null) return;
     const message = `a majority of the store nodes must store the change, but ${failed} did not; the change may still take effect`;
     throw new TriptychError('STORE_WRITE_UNCERTAIN', message);
@@ -76,7 +78,7 @@ export class StatePushes {
   /** Resolves to whether the process has stored the entries. */
   async #push({ name, key, address }: StartedProcess, entries: StateEntries): Promise<boolean> {
     const { options, state, client } = this.context;
-    if (name === options.name) return state.saveFailure === null;
+    if (name === options.name) return (await state.saved()) === null;
     const target = { host: address.host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
     const limits = {
       responseMaxBytes: ACKNOWLEDGEMENT_MAX_BYTES,
