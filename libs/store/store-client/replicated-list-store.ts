@@ -64,6 +64,7 @@ import { asItIs, type AttemptStats, type Phase, ReplicaCalls, type ReplicatedLis
 import { clockProbes, evict, withChanged } from './retention.js';
 import type { RingView } from './ring-view.js';
 import { gatherScan } from './scan-gather.js';
+import { WatchOpenings } from './watch-openings.js';
 import { runWatch } from './watch-run.js';
 import { writeBatch } from './write-batch.js';
 import { writeItem, type WriteReply } from './write-item.js';
@@ -90,11 +91,13 @@ export class ReplicatedListStore implements ListStore, TableScan {
   readonly #batchCalls: BatchCalls;
   readonly #conditional: ConditionalWrites;
   readonly #watchBudget = new MemoryBudget(WATCH_BUDGET_BYTES);
+  readonly #watchOpenings: WatchOpenings;
 
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const calls = (this.#calls = new ReplicaCalls(options));
     this.ring = calls.ring;
     this.health = calls.health;
+    this.#watchOpenings = new WatchOpenings(options.clock);
     this.#conditional = new ConditionalWrites(calls, options.clock);
     this.changes = new JournalFeed(() => this.ring.ring, options.transport, options.clock, calls.hints);
     this.ownerIndex = new OwnerGather({
@@ -216,6 +219,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       deadlineMs: context.deadlineMs,
       policy: policy.watch,
       budget: this.#watchBudget,
+      openings: this.#watchOpenings,
       clock,
       random,
     });

@@ -12,6 +12,7 @@ import {
 import { MemoryBudget } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
 import { Observable, type Subscriber } from 'rxjs';
+import { OPENING_MAX, WatchOpenings } from './watch-openings.js';
 import { runWatch, type WatchPolicy } from './watch-run.js';
 
 const POLICY: WatchPolicy = { silenceMs: 1_500, retryMs: [100, 1_000], vainMs: 2_000, homeAfterMs: 10_000 };
@@ -31,6 +32,7 @@ interface Call {
 class Scene {
   readonly clock = new SimClock();
   readonly budget = new MemoryBudget(64 * 1024 * 1024);
+  readonly openings = new WatchOpenings(this.clock);
   readonly calls: Call[] = [];
   readonly heard: string[] = [];
   readonly failures: string[] = [];
@@ -54,6 +56,7 @@ class Scene {
       random: new SeededRandom(1),
       policy: POLICY,
       budget: this.budget,
+      openings: this.openings,
       deadlineMs,
       candidates: () => this.candidates.map((name) => nodeId(name)),
       call: (node, asked) => this.#call(node, asked),
@@ -342,4 +345,64 @@ it.each([3, 30])('%i watches collect the longest row within the budget, and each
   expect([...sent.values()].reduce((sum, parts) => sum + parts)).toBeLessThanOrEqual(14 * count + 64 + count);
   expect(scene.calls.length).toBeLessThanOrEqual(2 * count);
   expect([scene.budget.heldBytes, scene.failures]).toEqual([0, []]);
+});
+
+describe('a burst of watches', () => {
+  const COUNT = 20 * OPENING_MAX;
+  const open = ({ subscriber }: Call) => {
+    subscriber.next({ kind: 'full', items: [], more: false, seen: seenOf('s') });
+  };
+  /** Responds after a delay, and then sends beats. */
+  const openAfter = (scene: Scene, delayMs: number, call: Call): void =>
+    void scene.clock.after(delayMs, () => {
+      open(call);
+      const beat = (): void => {
+        call.subscriber.next({ kind: 'changes', changes: [], seen: seenOf('s') });
+        scene.clock.after(WATCH_BEAT_MS, beat);
+      };
+      beat();
+    });
+  const burst = (scene: Scene) => Array.from({ length: COUNT }, () => scene.watch());
+
+  it('opens at the pace of a busy node, and none of them fails over', () => {
+    const scene = new Scene();
+    scene.answers = (call) => openAfter(scene, 400, call);
+    burst(scene);
+    expect(scene.calls).toHaveLength(OPENING_MAX);
+    scene.clock.advance(20 * 400);
+    expect([scene.heard.length, scene.calls.length, scene.failures]).toEqual([COUNT, COUNT, []]);
+  });
+
+  it('leaves a silent node as soon as a single watch does', () => {
+    const scene = new Scene();
+    scene.answers = (call) => call.node === 'a1' || open(call);
+    burst(scene);
+    scene.clock.advance(POLICY.silenceMs);
+    expect(scene.heard).toEqual(Array(COUNT).fill('full '));
+  });
+
+  it('leaves the queue of a node that has lost its rank', () => {
+    const scene = new Scene();
+    scene.answers = (call) => call.node === 'a1' || open(call);
+    burst(scene);
+    scene.candidates = ['b1', 'c1', 'a1'];
+    open(scene.calls[0]!);
+    expect(scene.heard).toHaveLength(COUNT - OPENING_MAX + 1);
+  });
+
+  it('fails over at once if the node rejects its calls', () => {
+    const scene = new Scene();
+    burst(scene);
+    scene.answers = (call) => (call.node === 'a1' ? failing('STORE_NOT_REPLICA')(call) : open(call));
+    for (const call of [...scene.calls]) scene.answers(call);
+    expect(scene.heard).toEqual(Array(COUNT).fill('full '));
+  });
+
+  it('leaves room for later watches after it is cancelled', () => {
+    const scene = new Scene();
+    for (const watch of burst(scene).toReversed()) watch.unsubscribe();
+    expect(scene.calls.filter(({ isOpen }) => !isOpen)).toHaveLength(OPENING_MAX);
+    burst(scene);
+    expect(scene.calls).toHaveLength(2 * OPENING_MAX);
+  });
 });

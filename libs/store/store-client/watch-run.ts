@@ -8,6 +8,8 @@
  * success, the watch fails, because the client itself may be partitioned and the subscriber can use another gateway. Otherwise,
  * the watch ends only if the request is rejected, the deadline passes, or every replica has reached its watch limit.
  *
+ * A watch may have to wait before it opens (watch-openings.ts). That time counts as silence only while no other watch opens there.
+ *
  * After a failover, the watch periodically checks whether it can return to a nearer replica, so that a recovered zone does not
  * stay idle.
  *
@@ -18,6 +20,7 @@ import { type Item, type NodeId, TriptychError, WATCH_BEAT_MS, type WatchEvent, 
 import { backoffMs, repeat, type Cancel, type Clock, type Random } from '@app/time';
 import { Observable, type Subscriber, Subscription } from 'rxjs';
 import { LONG_ROW_BYTES, type MemoryBudget, type MemoryClaim, type RowEvent } from '@app/list-store';
+import type { Opening, WatchOpenings } from './watch-openings.js';
 
 export interface WatchPolicy {
   /** How long a replica may be silent before it is abandoned, in ms. Use several heartbeats, but less than two seconds. */
@@ -39,6 +42,7 @@ export interface WatchRun {
   readonly deadlineMs: number;
   readonly policy: WatchPolicy;
   readonly budget: MemoryBudget;
+  readonly openings: WatchOpenings;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -68,6 +72,7 @@ class Watching {
   #hasReservation = false;
   #node: NodeId | null = null;
   #feed: Subscription | null = null;
+  #opening: Opening | null = null;
   readonly #tried = new Set<NodeId>();
   #limit: TriptychError | null = null;
   #mayRecover = false;
@@ -113,12 +118,23 @@ class Watching {
     return this.#seen === this.run.request.seen;
   }
 
+  get #silentSinceMs(): number {
+    return Math.max(this.#lastEventAtMs, this.#opening?.progressMs() ?? -Infinity);
+  }
+
   #leave(): void {
     this.#cancelNext();
     const feed = this.#feed;
     this.#feed = this.#node = null;
     feed?.unsubscribe();
     this.#dropParts();
+    this.#takeOpening()?.end(false);
+  }
+
+  #takeOpening(): Opening | null {
+    const opening = this.#opening;
+    this.#opening = null;
+    return opening;
   }
 
   #dropParts(): void {
@@ -150,6 +166,8 @@ class Watching {
   }
 
   #next(): void {
+    // Leaving a node begins other watches, whose subscribers may have ended this one.
+    if (this.subscriber.closed) return;
     const { candidates, clock, random, policy } = this.run;
     const node = candidates().find((each) => !this.#tried.has(each));
     if (node !== undefined) return this.#listenTo(node);
@@ -174,19 +192,39 @@ class Watching {
   }
 
   #listenTo(node: NodeId): void {
-    const { request, call, clock } = this.run;
+    const { openings, candidates, clock } = this.run;
+    this.#node = node;
+    this.#tried.add(node);
+    this.#lastEventAtMs = clock.monotonicMs();
+    this.#awaitEvent();
+    let hasWaited = false;
+    this.#opening = openings.enqueue(node, () => {
+      const best = hasWaited ? candidates().find((each) => each === node || !this.#tried.has(each)) : node;
+      if (best === node) return this.#call(node);
+      // Otherwise, a slow node would hold up its whole queue, one timeout after another.
+      this.#tried.delete(node);
+      this.#leave();
+      this.#next();
+    });
+    openings.serve(node);
+    hasWaited = true;
+  }
+
+  #call(node: NodeId): void {
+    const { request, call } = this.run;
     const { table, row } = request;
     // Once an event has arrived, its `seen` already covers `atLeast`.
     const atLeast = this.#isNew ? request.atLeast : undefined;
     const feed = new Subscription();
-    this.#node = node;
     this.#feed = feed;
-    this.#tried.add(node);
-    this.#lastEventAtMs = clock.monotonicMs();
-    this.#awaitEvent();
     feed.add(
       call(node, { table, row, ...(this.#seen && { seen: this.#seen }), ...(atLeast && { atLeast }) }).subscribe({
-        next: (event) => this.#feed === feed && this.#receive(event),
+        next: (event) => {
+          if (this.#feed !== feed) return;
+          const opening = this.#takeOpening();
+          this.#receive(event);
+          opening?.end(true);
+        },
         error: (error: unknown) => this.#feed === feed && this.#fail(error),
         complete: () =>
           this.#feed === feed && this.#fail(new TriptychError('WIRE_PROTOCOL', `${node} ended the watch`, { node })),
@@ -221,12 +259,12 @@ class Watching {
   }
 
   #giveUp(error: TriptychError | null): void {
-    const node = this.#node!;
-    this.#wastedMs += this.run.clock.monotonicMs() - this.#lastEventAtMs;
+    this.#wastedMs += this.run.clock.monotonicMs() - this.#silentSinceMs;
+    // First, so that the watch that takes this one's place sees the node's new rank.
+    this.run.onFailure(this.#node!, error);
     this.#leave();
     if (error?.code === 'WATCH_LIMIT') this.#limit = error;
     else this.#mayRecover = true;
-    this.run.onFailure(node, error);
     this.#next();
   }
 
@@ -237,7 +275,7 @@ class Watching {
       this.#cancelNext = clock.after(delayMs, () => {
         const nowMs = clock.monotonicMs();
         const blockedMs = Math.max(0, nowMs - expectedMs);
-        this.#lastEventAtMs += blockedMs;
+        this.#lastEventAtMs = this.#silentSinceMs + blockedMs;
         const leftMs = this.#lastEventAtMs + policy.silenceMs - nowMs;
         // Timers run before sockets are read, so events may be waiting unread. Extend the timeout once.
         const mayBeUnread = blockedMs > BLOCKED_MS && !this.#isExcused;
