@@ -37,6 +37,8 @@ class Scene {
   readonly heard: string[] = [];
   readonly failures: string[] = [];
   candidates = ['a1', 'b1', 'c1'];
+  row = { table: 'favorites', row: 'ada' };
+  onFailure: (node: string) => void = () => {};
   /** What the session has seen of the row. */
   atLeast: string | undefined;
   /** How a node responds to a new call automatically. By default, it does nothing. */
@@ -45,8 +47,7 @@ class Scene {
   watch(seen?: string, deadlineMs = Infinity) {
     const { clock, atLeast } = this;
     const request: WatchRequest = {
-      table: 'favorites',
-      row: 'ada',
+      ...this.row,
       ...(seen !== undefined && { seen: seenOf(seen) }),
       ...(atLeast !== undefined && { atLeast: seenOf(atLeast) }),
     };
@@ -60,7 +61,10 @@ class Scene {
       deadlineMs,
       candidates: () => this.candidates.map((name) => nodeId(name)),
       call: (node, asked) => this.#call(node, asked),
-      onFailure: (node, error) => this.failures.push(`${node} ${error?.code ?? 'silent'}`),
+      onFailure: (node, error) => {
+        this.failures.push(`${node} ${error?.code ?? 'silent'}`);
+        this.onFailure(node);
+      },
     }).subscribe({
       next: (event) =>
         this.heard.push(
@@ -381,27 +385,46 @@ describe('a burst of watches', () => {
     expect(scene.heard).toEqual(Array(COUNT).fill('full '));
   });
 
+  it('fails as soon as a single watch does if all nodes are silent, although each timeout changes their order', () => {
+    const scene = new Scene();
+    scene.onFailure = (node) => (scene.candidates = [...scene.candidates.filter((other) => other !== node), node]);
+    burst(scene);
+    scene.clock.advance(3 * POLICY.silenceMs);
+    expect(scene.heard).toEqual(Array(COUNT).fill('STORE_QUORUM_UNAVAILABLE'));
+  });
+
   it('leaves the queue of a node that has lost its rank', () => {
     const scene = new Scene();
     scene.answers = (call) => call.node === 'a1' || open(call);
     burst(scene);
     scene.candidates = ['b1', 'c1', 'a1'];
     open(scene.calls[0]!);
+    scene.clock.advance(0);
     expect(scene.heard).toHaveLength(COUNT - OPENING_MAX + 1);
   });
 
-  it('fails over at once if the node rejects its calls', () => {
+  it('does not mistake slow rejections for silence', () => {
     const scene = new Scene();
+    scene.answers = (call) => scene.clock.after(200, () => failing('WATCH_LIMIT')(call));
     burst(scene);
-    scene.answers = (call) => (call.node === 'a1' ? failing('STORE_NOT_REPLICA')(call) : open(call));
-    for (const call of [...scene.calls]) scene.answers(call);
-    expect(scene.heard).toEqual(Array(COUNT).fill('full '));
+    scene.clock.advance(22 * 200);
+    expect(scene.heard).toEqual(Array(COUNT).fill('WATCH_LIMIT'));
+    expect(scene.failures.filter((failure) => failure.endsWith('silent'))).toEqual([]);
   });
 
-  it('leaves room for later watches after it is cancelled', () => {
+  it('does not delay the watches of another list', () => {
     const scene = new Scene();
-    for (const watch of burst(scene).toReversed()) watch.unsubscribe();
-    expect(scene.calls.filter(({ isOpen }) => !isOpen)).toHaveLength(OPENING_MAX);
+    burst(scene);
+    scene.row = { table: 'system', row: 'settings' };
+    scene.watch();
+    expect(scene.calls).toHaveLength(OPENING_MAX + 1);
+  });
+
+  it('sends no more calls when it is cancelled, and leaves room for later watches', () => {
+    const scene = new Scene();
+    for (const watch of burst(scene)) watch.unsubscribe();
+    scene.clock.advance(0);
+    expect(scene.calls.map(({ isOpen }) => isOpen)).toEqual(Array(OPENING_MAX).fill(false));
     burst(scene);
     expect(scene.calls).toHaveLength(2 * OPENING_MAX);
   });

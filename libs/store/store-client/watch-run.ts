@@ -8,7 +8,7 @@
  * success, the watch fails, because the client itself may be partitioned and the subscriber can use another gateway. Otherwise,
  * the watch ends only if the request is rejected, the deadline passes, or every replica has reached its watch limit.
  *
- * A watch may have to wait before it opens (watch-openings.ts). That time counts as silence only while no other watch opens there.
+ * A watch may have to wait before it opens (watch-openings.ts). That time counts as silence only while the node responds to no other.
  *
  * After a failover, the watch periodically checks whether it can return to a nearer replica, so that a recovered zone does not
  * stay idle.
@@ -128,13 +128,13 @@ class Watching {
     this.#feed = this.#node = null;
     feed?.unsubscribe();
     this.#dropParts();
-    this.#takeOpening()?.end(false);
+    this.#endOpening(false);
   }
 
-  #takeOpening(): Opening | null {
-    const opening = this.#opening;
+  #endOpening(hasResponse: boolean): void {
+    this.#lastEventAtMs = this.#silentSinceMs;
+    this.#opening?.end(hasResponse);
     this.#opening = null;
-    return opening;
   }
 
   #dropParts(): void {
@@ -166,8 +166,6 @@ class Watching {
   }
 
   #next(): void {
-    // Leaving a node begins other watches, whose subscribers may have ended this one.
-    if (this.subscriber.closed) return;
     const { candidates, clock, random, policy } = this.run;
     const node = candidates().find((each) => !this.#tried.has(each));
     if (node !== undefined) return this.#listenTo(node);
@@ -192,22 +190,17 @@ class Watching {
   }
 
   #listenTo(node: NodeId): void {
-    const { openings, candidates, clock } = this.run;
+    const { openings, request, candidates, clock } = this.run;
     this.#node = node;
     this.#tried.add(node);
     this.#lastEventAtMs = clock.monotonicMs();
     this.#awaitEvent();
-    let hasWaited = false;
-    this.#opening = openings.enqueue(node, () => {
-      const best = hasWaited ? candidates().find((each) => each === node || !this.#tried.has(each)) : node;
-      if (best === node) return this.#call(node);
-      // Otherwise, a slow node would hold up its whole queue, one timeout after another.
-      this.#tried.delete(node);
-      this.#leave();
-      this.#next();
+    this.#opening = openings.add(node, request, () => {
+      // A slow node loses its rank with the first timeout. It must not hold up the rest of its queue, one timeout after another.
+      if (candidates().find((each) => each === node || !this.#tried.has(each)) === node) this.#call(node);
+      else this.#moveOn(null);
     });
-    openings.serve(node);
-    hasWaited = true;
+    if (!this.#opening.mustWait) this.#call(node);
   }
 
   #call(node: NodeId): void {
@@ -219,12 +212,7 @@ class Watching {
     this.#feed = feed;
     feed.add(
       call(node, { table, row, ...(this.#seen && { seen: this.#seen }), ...(atLeast && { atLeast }) }).subscribe({
-        next: (event) => {
-          if (this.#feed !== feed) return;
-          const opening = this.#takeOpening();
-          this.#receive(event);
-          opening?.end(true);
-        },
+        next: (event) => this.#feed === feed && this.#receive(event),
         error: (error: unknown) => this.#feed === feed && this.#fail(error),
         complete: () =>
           this.#feed === feed && this.#fail(new TriptychError('WIRE_PROTOCOL', `${node} ended the watch`, { node })),
@@ -233,6 +221,7 @@ class Watching {
   }
 
   #receive(event: WatchEvent): void {
+    if (this.#opening !== null) this.#endOpening(true);
     this.#lastEventAtMs = this.run.clock.monotonicMs();
     this.#isExcused = false;
     this.#failedRounds = 0;
@@ -254,14 +243,18 @@ class Watching {
   }
 
   #fail(thrown: unknown): void {
+    this.#endOpening(thrown instanceof TriptychError && !thrown.code.startsWith('WIRE_'));
     if (!(thrown instanceof TriptychError) || thrown.about === 'request') this.subscriber.error(thrown);
     else this.#giveUp(thrown);
   }
 
   #giveUp(error: TriptychError | null): void {
-    this.#wastedMs += this.run.clock.monotonicMs() - this.#silentSinceMs;
-    // First, so that the watch that takes this one's place sees the node's new rank.
     this.run.onFailure(this.#node!, error);
+    this.#moveOn(error);
+  }
+
+  #moveOn(error: TriptychError | null): void {
+    this.#wastedMs += this.run.clock.monotonicMs() - this.#silentSinceMs;
     this.#leave();
     if (error?.code === 'WATCH_LIMIT') this.#limit = error;
     else this.#mayRecover = true;
