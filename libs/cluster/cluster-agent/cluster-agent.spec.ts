@@ -324,7 +324,8 @@ describe("a copy of a process's directory", () => {
     const cluster = agentCluster();
     const hosts = await cluster.threeHosts();
     const directory = path.join(cluster.root, 'copy');
-    cpSync(cluster.directoriesOf('b').store, directory, { recursive: true });
+    await hosts.b.agent.state.saved();
+    cpSync(cluster.directoriesOf('b').store, directory, { recursive: true, filter: (file) => !file.endsWith('.next') });
     const address = { host: '127.0.0.1', port: 2, adminPort: await freePort() };
     const addressAt = ({ agent }: TestProcess) => agent.state.get('process/b1')!.address;
     return { cluster, ...hosts, directory, address, addressAt };

@@ -17,6 +17,8 @@ import { revokedNames } from './principals.js';
 export const CERTIFICATE_DAYS = 90;
 /** Renewal starts 60 days before expiry. It can fail for 30 days before the alert for expiring certificates fires. */
 const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
+/** Certificates that were issued together are renewed up to this share earlier, so that no two zones wait for their disks at once. */
+const RENEWAL_SPREAD = 0.001;
 /** A placeholder certificate is valid from one day before its creation until one day after. */
 const PLACEHOLDER_LIFETIME_MS = 2 * 24 * 60 * 60 * 1000;
 
@@ -99,7 +101,10 @@ export function isNearExpiry(certificate: X509Certificate, nowMs: number): boole
   const [fromMs, untilMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
   // renewed after a third of its lifetime.
-  return nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
+  const marginMs = Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
+  // A certificate ends with its signature, which is random.
+  const chance = certificate.raw.readUInt16BE(certificate.raw.length - 2) / 0x10000;
+  return nowMs < fromMs || untilMs - nowMs < marginMs * (1 + RENEWAL_SPREAD * chance);
 }
 
 /** Returns null if the files are missing or do not match, as after a crash during a renewal. */

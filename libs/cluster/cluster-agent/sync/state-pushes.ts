@@ -23,6 +23,8 @@ export class StatePushes {
   async write(changes: StateChanges): Promise<void> {
     const { state } = this.context;
     const changed = state.set(changes);
+    // A join token and the initial members rely on this node's own copy, even without a majority.
+    await state.saved();
     // Earlier entries are sent too, so that no node receives a new key without the revocation that caused it.
     const earlier = Object.entries(state.entriesFor('store')).filter(([key]) => !/^(?:audit|enrollment)\//.test(key));
     const entries = { ...Object.fromEntries(earlier), ...changed };
@@ -30,8 +32,6 @@ export class StatePushes {
     const failed = await withMajority(state, async (store) => {
       if (!(await this.#push(store, entries))) throw new Error('not stored');
     });
-    // An enrollment relies on this node's copy, even without a majority.
-    await state.saved();
     if (failed === null) return;
     const message = `a majority of the store nodes must store the change, but ${failed} did not; the change may still take effect`;
     throw new TriptychError('STORE_WRITE_UNCERTAIN', message);

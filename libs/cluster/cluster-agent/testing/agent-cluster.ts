@@ -79,7 +79,12 @@ export function agentCluster(routes: (agent: StoreAgent) => AdminRoute[] = () =>
     const agent = (await openAgent(options, log, { ...systemPorts, clock })) as StoreAgent;
     const port = options.address.adminPort;
     const admin = await serveAdmin(routes(agent), { port, agent, token: ADMIN_TOKEN, random: systemRandom, log });
-    running.push({ agent, stop: () => agent.stop().then(() => admin.close()) });
+    const stop = async (): Promise<void> => {
+      await agent.stop();
+      await admin.close();
+      await agent.state.saved();
+    };
+    running.push({ agent, stop });
     return running.at(-1)!;
   }
 

@@ -38,6 +38,8 @@ export async function confirmWithAgent(
     readiness.unavailableReason() === checking && (await agent.readLatest()) && lastValueFrom(records$).catch(() => false);
   const records = await waitUntil(read, { intervalMs: 100, signal, onAbort: () => null });
   if (records === null) return;
+  // The next start reads the record from the disk.
+  await agent.state.saved();
   const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH: mode } = accessRecordIn(agent.state);
   if (keys !== undefined)
     exit(log, "this gateway has learned of the cluster's access control, which it applies when it is started again", 1);
