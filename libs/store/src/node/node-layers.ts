@@ -176,6 +176,7 @@ export function membershipLayer(below: BaseLayer): MembershipLayer {
       applyMembership();
       upcalls.onEpoch();
     },
+    onEpochApplied: (tookMs) => upcalls.detector().epochApplied(tookMs),
   });
   applyMembership();
   const requestTable = (table: string): boolean => {

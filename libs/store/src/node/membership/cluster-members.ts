@@ -46,6 +46,8 @@ export interface ClusterMembersPorts {
   /** Durably marks slots as unsynced, in the same batch as `record`. */
   readonly beginSync: (slots: readonly number[], record: Mutation, settled: (error?: Error) => void) => void;
   readonly onEpoch: (from: Membership | null, to: Membership) => void;
+  /** Called after `onEpoch`, with the time that the change has taken this node. */
+  readonly onEpochApplied: (tookMs: number) => void;
 }
 
 export interface MembershipStatus {
@@ -104,9 +106,11 @@ export class ClusterMembers {
         else engine.write([record], settled);
       },
       onAdopted: (from, to) => {
+        const beganMs = ports.clock.monotonicMs();
         view.adopt(to);
         ports.clock.activity?.note();
         ports.onEpoch(from, to);
+        if (from !== null) ports.onEpochApplied(ports.clock.monotonicMs() - beganMs);
       },
     });
     if (this.#keeper.known !== null) {

@@ -383,6 +383,19 @@ describe('[D6] a quiet peer is silent long before it is down', () => {
     expect(scene.detector.isSilent(B1, [B1, C1])).toBe(false);
   });
 
+  it.each([
+    { tookMs: 20, laterMs: 0, expectedMs: SETTINGS.suspectAfterMs },
+    { tookMs: 3, laterMs: 0, expectedMs: 300 },
+    { tookMs: 300, laterMs: 2_000, expectedMs: 120 },
+  ])('after $expectedMs ms, $laterMs ms after an epoch that took this node $tookMs ms', ({ tookMs, laterMs, expectedMs }) => {
+    const scene = new Scene();
+    scene.clock.advance(6_100);
+    scene.detector.epochApplied(tookMs);
+    scene.clock.advance(laterMs);
+    scene.behaviour.set(B1, 'silent');
+    expect(silentAfterMs(scene, B1, 1_000)).toSatisfy((ms: number) => ms >= expectedMs && ms < expectedMs + 50);
+  });
+
   it('as soon after a stall, if its last message was the response to another request', () => {
     const scene = new Scene();
     scene.clock.advance(6_100);

@@ -11,6 +11,8 @@
  *   actual responses.
  * - A peer is **silent** much sooner, once it has been quiet for longer than usual (core/snitch/silence.ts). Silence does not
  *   change the peer's state; it only lets requests stop waiting for the peer.
+ * - Every node applies a new epoch at about the same time, and pauses for that. The first to finish would find the others silent, so
+ *   for a while afterwards, only a suspect peer can be silent.
  * - A down peer is probed with a backoff of up to one second. If more than six peers are down, they share six probes per second.
  *   A down peer is also probed immediately when it sends a request or when a request needs it. The peer is marked up on its first
  *   response. A request from the peer is not enough, because the peer may still be unable to hear this node.
@@ -103,6 +105,11 @@ const PING_TIMEOUT_MS = 1_000;
 const INITIAL_USUAL_SILENCE_MS = 500;
 /** A request may be rejected because of a down peer only if a probe of that peer failed within this time. */
 const RECENT_PROBE_MS = 2_000;
+/**
+ * How long a node is patient after a new epoch, relative to the time that it took itself. An epoch also starts much more work than
+ * that, and the peers may share their cores.
+ */
+const EPOCH_PATIENCE = { times: 100, maxMs: 2_000 };
 
 export class FailureDetector {
   readonly #peers = new Map<NodeId, Peer>();
@@ -112,6 +119,7 @@ export class FailureDetector {
   #lastHeartbeatTo: NodeId | null = null;
   #doubtedAtMs = -Infinity;
   #doubtUntilMs = -Infinity;
+  #patientUntilMs = -Infinity;
   #stalls = 0;
   #stalledMs = 0;
   #isStopped = false;
@@ -187,6 +195,7 @@ export class FailureDetector {
     const nowMs = this.ports.clock.monotonicMs();
     const { silence } = this.#peer(node);
     if (this.#isDoubting || nowMs < silence.fromMs(nowMs)) return false;
+    if (nowMs < this.#patientUntilMs && !this.isSuspect(node)) return false;
     const lostBefore = others.filter((other) => this.isDown(other) && this.#peer(other).sinceMs <= silence.heardAtMs);
     return others.length - lostBefore.length > (others.length + 1) / 2 || this.isDown(node);
   }
@@ -203,6 +212,11 @@ export class FailureDetector {
   processStalled(lateMs: number): void {
     const nowMs = this.ports.clock.monotonicMs();
     for (const { silence } of this.#peers.values()) silence.stoodStill(lateMs, nowMs);
+  }
+
+  epochApplied(tookMs: number): void {
+    const forMs = Math.min(EPOCH_PATIENCE.maxMs, EPOCH_PATIENCE.times * tookMs);
+    this.#patientUntilMs = Math.max(this.#patientUntilMs, this.ports.clock.monotonicMs() + forMs);
   }
 
   stats(): FailureDetectorStats {
