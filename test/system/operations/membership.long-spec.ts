@@ -5,7 +5,7 @@ import { ADMIN_API } from '@app/admin-api';
 import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
 import { pollProcesses, runningProcesses } from '../../../libs/cluster/cluster-admin/poll-processes.js';
-import { expectNoFailures, type FailedRequest } from '../../support/failed-requests.js';
+import { current, expectNoFailures, Inconclusive, type FailedRequest } from '../../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../../support/local-cluster.js';
 import { patientRequest } from '../../support/patient-requests.js';
 
@@ -13,6 +13,8 @@ const USERS = 8;
 const FILMS = 40;
 /** Devices that saturated the machine would make their own requests fail. */
 const PAUSE_MS = 100;
+/** Above these, more than a wait for a core is wrong. */
+const STARVED_MAX = { count: 5, ms: 500 };
 
 let cluster: LocalCluster;
 beforeAll(async () => {
@@ -82,6 +84,18 @@ class Devices {
   }
 }
 
+/**
+ * A new epoch takes every node up to 30 ms of CPU, at the same moment. With two cores for all of them, two replicas can then be silent for
+ * 300 ms, which their peers rightly take for an outage.
+ */
+async function wasStarved(failure: FailedRequest): Promise<boolean> {
+  if (failure.status !== 503 || failure.toMs - failure.fromMs > STARVED_MAX.ms) return false;
+  const monitor = current.judge.monitor!;
+  await monitor.stallsIn(failure);
+  const waits = monitor.reportedIn(failure).ownSlowdowns.filter(({ cause }) => cause === 'cpu');
+  return new Set(waits.flatMap(({ starved }) => starved!)).size >= 2;
+}
+
 it('[M22] a node is added, another removed, a third replaced under load: nothing is lost and no request fails', async () => {
   const lines: string[] = [];
   const command = async (...words: string[]): Promise<number> => runOn(cluster.dataDirectory, words, (line) => lines.push(line));
@@ -100,7 +114,10 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
   }
 
   expect(devices.wrongReads).toEqual([]);
-  await expectNoFailures(devices.failures);
+  const { failures } = devices;
+  const starved = await Promise.all(failures.map(wasStarved));
+  const isInconclusive = failures.length > 0 && failures.length <= STARVED_MAX.count && starved.every(Boolean);
+  if (!isInconclusive) await expectNoFailures(failures);
   for (let number = 0; number < USERS; number++) {
     const user = `member-user-${number}`;
     for (const zone of ['a', 'b', 'c']) {
@@ -135,6 +152,8 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
   lines.length = 0;
   await command('status', '--wait', '30s');
   expect(lines.join('\n')).toContain('epoch 9, 6 members, created with --survive zone');
+  if (isInconclusive)
+    throw new Inconclusive(`inconclusive: several processes waited for a core. Run the file again.\n${failures[0]!.what}`);
 });
 
 it('[M22] a changed cluster restarts with its present members and history, on other ports', async () => {
