@@ -1,16 +1,12 @@
 /** A follower's replicas and the hosts are upgraded from 0.4.0, while lists change and calls are in flight. Both are installed packages. */
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { json } from 'node:stream/consumers';
-import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { whyNoRelease } from '../support/former-release.js';
 import { LoopbackHosts, type Started, untilReady, ZONES } from '../support/hosts/loopback-hosts.js';
 import { type InstalledPackage, installPackage, packageIn } from '../support/installed-package.js';
 import { patientFetch } from '../support/patient-requests.js';
+import { startMirror } from './mirror.js';
 
 const FORMER_RELEASE = '5bb93e4b';
 const POLL = { timeout: 180_000, interval: 500 };
@@ -20,44 +16,13 @@ const REPLICA = `
   class Mirror {
     knownOwners = () => [];
     async reconcile(owner, items) {
-      const body = JSON.stringify({ replica: process.env.REPLICA, owner, films: items.map(({ item }) => item).sort().join() });
+      const body = JSON.stringify({ replica: process.env.REPLICA, owner, list: items.map(({ item }) => item).sort().join() });
       await (await fetch(process.env.MIRROR, { method: 'POST', body })).text();
     }
   }
   const imports = [TriptychModule.forRoot({ connectTimeoutMs: 60000 }), ListsModule.follow(FavoritesService, { name: 'sql', follower: Mirror })];
   (await NestFactory.createApplicationContext({ module: class App {}, imports }, { logger: ['error', 'warn'] })).enableShutdownHooks();
   console.log('started');`;
-
-/** Stands in for the team's database. It applies a slow write even if its client has gone. */
-async function startMirror() {
-  const mirror = {
-    url: '',
-    films: new Map<string, string>(),
-    /** The replica that made the last call for each owner. */
-    callers: new Map<string, string>(),
-    /** How long the next call for an owner takes. */
-    delaysMs: new Map<string, number>(),
-    calls: 0,
-  };
-  async function apply(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const body = await json(request).catch(() => null);
-    if (body === null) return;
-    const { replica, owner, films } = body as { replica: string; owner: string; films: string };
-    const delayMs = mirror.delaysMs.get(owner) ?? 0;
-    mirror.delaysMs.delete(owner);
-    mirror.callers.set(owner, replica);
-    mirror.calls++;
-    await delay(delayMs);
-    mirror.films.set(owner, films);
-    mirror.calls--;
-    response.end();
-  }
-  const server = createServer((request, response) => void apply(request, response)).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  mirror.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return mirror;
-}
 
 async function install(commit?: string): Promise<InstalledPackage> {
   const installed = await installPackage(commit);
@@ -120,7 +85,7 @@ it.skipIf(lacks('release', whyNoRelease(FORMER_RELEASE)))(
         )
         .toContain(replica);
     const untilCorrect = (timeout: number): Promise<void> =>
-      expect.poll(() => [mirror.calls, mirror.films], { ...POLL, timeout }).toEqual([0, stored]);
+      expect.poll(() => [mirror.calls, mirror.lists], { ...POLL, timeout }).toEqual([0, stored]);
 
     const old = [await start(former, 'old-1'), await start(former, 'old-2')];
     await untilCalled('old-2');

@@ -66,6 +66,11 @@ export class LoopbackHosts {
     return this.#launcher.triptych(...words.split(' '), '--data', 'a');
   }
 
+  /** Returns `/admin/state` of the first host's store node. */
+  storeState<State>(): Promise<State> {
+    return this.#launcher.storeState({ data: 'a', zone: 'a', port: this.portOf(0) });
+  }
+
   start(variables: NodeJS.ProcessEnv, ...[program, ...args]: string[]): Started {
     const child = this.#launcher.spawn(inOwnSession(program!, args).flat(), { env: variables });
     let output = '';

@@ -39,6 +39,29 @@ export function sendSteadily(perSecond: number, request: (index: number) => Prom
   };
 }
 
+/**
+ * Returns the body of the response.
+ * @param path below `/v1/users/`
+ * @throws Error unless the response is complete and has a 2xx status
+ */
+export async function requestOnce(send: Send, method: string, path: string, json?: object): Promise<string> {
+  const headers: DeviceRequest['headers'] = json ? { 'content-type': 'application/json' } : {};
+  const request = { method, headers, ...(json && { body: JSON.stringify(json) }), signal: AbortSignal.timeout(TIMEOUT_MS) };
+  try {
+    const response = await send(`/v1/users/${path}`, request);
+    const body = await response.text();
+    if (!response.ok)
+      throw errorWithStatus(
+        response.status,
+        `${response.status} from ${response.headers.get('served-by')}: ${body.slice(0, 300)}`,
+      );
+    return body;
+  } catch (error) {
+    const { message, cause } = error as Error;
+    throw new Error(`${method} ${path}: ${cause instanceof Error ? cause.message : message}`, { cause: error });
+  }
+}
+
 export class PlainClient {
   /** For each user, the films whose add was acknowledged and whose removal has not begun, oldest first. */
   readonly #kept = new Map(USERS.map((user) => [user, [] as string[]]));
@@ -67,7 +90,9 @@ export class PlainClient {
   async lostWrites(): Promise<string[]> {
     const lost: string[] = [];
     for (const [user, kept] of this.#kept) {
-      const { items } = JSON.parse(await this.#request('GET', `${user}/favorites?limit=100`)) as { items: { filmId: string }[] };
+      const { items } = JSON.parse(await requestOnce(this.send, 'GET', `${user}/favorites?limit=100`)) as {
+        items: { filmId: string }[];
+      };
       const shown = items.map(({ filmId }) => filmId);
       lost.push(...kept.filter((film) => !shown.includes(film)).map((film) => `${user} lost ${film}`));
       lost.push(...shown.filter((film) => this.#removed.has(film)).map((film) => `${user} has the removed ${film}`));
@@ -79,31 +104,14 @@ export class PlainClient {
     const number = this.#count++;
     const user = USERS[(number >> 1) % USERS.length]!;
     const kept = this.#kept.get(user)!;
-    if (number % 2 === 0) await this.#request('GET', `${user}/favorites`);
+    if (number % 2 === 0) await requestOnce(this.send, 'GET', `${user}/favorites`);
     else if (kept.length < FILMS_MAX) {
-      await this.#request('PUT', `${user}/favorites/film-${number}`);
+      await requestOnce(this.send, 'PUT', `${user}/favorites/film-${number}`);
       kept.push(`film-${number}`);
     } else {
       const film = kept.shift()!;
-      await this.#request('DELETE', `${user}/favorites/${film}`);
+      await requestOnce(this.send, 'DELETE', `${user}/favorites/${film}`);
       this.#removed.add(film);
-    }
-  }
-
-  /** @throws Error unless the response is complete and has a 2xx status */
-  async #request(method: string, path: string): Promise<string> {
-    try {
-      const response = await this.send(`/v1/users/${path}`, { method, headers: {}, signal: AbortSignal.timeout(TIMEOUT_MS) });
-      const body = await response.text();
-      if (!response.ok)
-        throw errorWithStatus(
-          response.status,
-          `${response.status} from ${response.headers.get('served-by')}: ${body.slice(0, 300)}`,
-        );
-      return body;
-    } catch (error) {
-      const { message, cause } = error as Error;
-      throw new Error(`${method} ${path}: ${cause instanceof Error ? cause.message : message}`, { cause: error });
     }
   }
 }
