@@ -56,6 +56,8 @@ const SIZES = {
   largeNodeFavorites: [10_000_000, 2_000],
   soakMinutes: [120, 1],
   soakPerSecond: [40, 20],
+  /** The fewest windows of the soak. Faults and backups are scheduled by window, so a shorter run has as many of them. */
+  soakWindows: [120, 24],
   /** The items on each host of the soak and of the retention sweep, and the memory that the host may use. The table must be the larger. */
   soakFavorites: [1_600_000, 2_000],
   soakMemoryMb: [512, 512],

@@ -10,6 +10,7 @@ import { type StoreState, untilNone, votes } from './cluster-state.js';
 import { ControlGroup, dropFromCache } from './control-group.js';
 import type { StoreFilling } from './fill-store.js';
 import { fillStore } from './filled-stores.js';
+import { type LiveMemory, liveMemoryOf, probeArguments, PROBED_STDIO } from './soak/live-memory.js';
 
 const ZONES = ['a', 'b', 'c'];
 /** Lists of this length take the most space per item, so the table outgrows the memory after the shortest fill. */
@@ -20,6 +21,7 @@ const ASK_WITHIN_MS = 10_000;
 /** How long the benchmark's exit waits for killed processes to leave their cgroup. */
 const LEAVE_WITHIN_MS = 5_000;
 
+/** With one worker, a host is a single process. */
 const env = { TRIPTYCH_LOG_LEVEL: 'warn', ...process.env, TRIPTYCH_DRAIN_MS: '0', TRIPTYCH_WORKERS: '1' };
 
 export class LimitedHost {
@@ -34,6 +36,7 @@ export class LimitedHost {
   crashes = 0;
   readonly #limit: ControlGroup;
   readonly #launcher: Launcher;
+  readonly #probe: string;
   #child: ChildProcess | null = null;
 
   constructor(
@@ -45,6 +48,7 @@ export class LimitedHost {
     this.url = urlOf(plan.port);
     this.storeDirectory = path.join(plan.data, 'store');
     this.#launcher = new Launcher({ programs, env });
+    this.#probe = path.join(programs, 'bench', 'memory-probe.js');
     this.#limit = ControlGroup.withMemory(String(plan.port), memoryBytes);
     // This listener must run before the one that removes the benchmark's directory.
     process.prependOnceListener('exit', () => this.#release());
@@ -67,14 +71,19 @@ export class LimitedHost {
 
   /** Starts the host, and restarts it after a crash, as its supervisor would. */
   start(): void {
-    const command = ['sh', ...this.#limit.shellArguments(this.#launcher.serveCommand(this.plan.data))];
-    const child = this.#launcher.spawn(command, { stdio: ['ignore', 'inherit', 'inherit'] });
+    const serve = this.#launcher.serveCommand(this.plan.data).toSpliced(1, 0, ...probeArguments(this.#probe));
+    const child = this.#launcher.spawn(['sh', ...this.#limit.shellArguments(serve)], { stdio: PROBED_STDIO });
     this.#child = child;
     child.once('exit', () => {
       if (this.#child !== child) return;
       this.crashes++;
       this.start();
     });
+  }
+
+  /** Forces a full collection. Resolves to null if the host is stopped, or does not respond. */
+  async liveMemory(): Promise<LiveMemory | null> {
+    return this.#child === null ? null : liveMemoryOf(this.#child);
   }
 
   state(): Promise<StoreState> {

@@ -34,6 +34,7 @@ export const PROGRAMS = {
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: {
     ...Object.fromEntries(['run', 'fill-store', 'load-checkpoint'].map((name) => [`bench/${name}`, `bench/${name}.ts`])),
+    'bench/memory-probe': 'bench/soak/memory-probe.ts',
     'bench/peer-app': 'bench/comparison/peer-app.ts',
   },
 };

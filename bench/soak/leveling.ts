@@ -1,63 +1,66 @@
 /** Decides whether a series of measurements levels off. */
 import { median } from '../report.js';
+import type { LiveMemory } from './live-memory.js';
 
-/** With fewer than three values in a quarter, a single fault would decide its median. */
-const FEWEST_VALUES = 12;
-
-type Average = (values: readonly number[]) => number;
-
-/**
- * Returns the mean of the second lowest and second highest values. This is the average for memory, which is a sawtooth: at the default
- * load, full collections are about 13 minutes apart and free about 25% of it. A quarter of the run holds two cycles and part of a third,
- * and that part would move a median by several percent. The extremes are left out, so that one unusual window cannot hide growth.
- */
-export const trimmedMidrange: Average = (values) => {
-  const sorted = values.toSorted((a, b) => a - b);
-  return (sorted.at(1)! + sorted.at(-2)!) / 2;
-};
-
-/**
- * Returns the average of the last quarter relative to that of the second quarter, or null if the series is too short.
- * The first quarter is skipped, because caches and heaps fill during it. The default average ignores the windows that a fault disturbed.
- */
-export function growthOf(values: readonly number[], average: Average = median): number | null {
-  if (values.length < FEWEST_VALUES) return null;
-  const quarter = Math.floor(values.length / 4);
-  return average(values.slice(-quarter)) / average(values.slice(quarter, 2 * quarter));
-}
+/** With fewer values in a quarter, a single fault would decide its median. */
+const FEWEST_VALUES = 3;
 
 /** The measurements of one window. Process metrics come from the host that is never restarted. */
 export interface Levels {
-  readonly memoryMb: number;
+  /** Null unless a collection was forced after the window. */
+  readonly live: LiveMemory | null;
   readonly descriptors: number;
   readonly diskPerFavorite: number;
   readonly p99Ms: number;
 }
 
+const startOf = (quarter: number, count: number): number => (quarter * count) >> 2;
+
+/**
+ * Returns whether to measure the live memory after a window: three times around the middle of each quarter. For the rest of the
+ * quarter, garbage accumulates as in production, so a host whose peak exceeds its memory limit still crashes.
+ * @param window 0 <= window < count
+ */
+export function isCollectedAfter(window: number, count: number): boolean {
+  const step = Math.round(count / 32);
+  return [0, 1, 2, 3].some((quarter) => [-step, 0, step].includes(window - startOf(quarter + 0.5, count)));
+}
+
+/** Returns the median of each quarter, which ignores the windows that a fault disturbed. It is null if there are too few values. */
+export const quarterMedians = (values: readonly (number | null)[]): (number | null)[] =>
+  [0, 1, 2, 3].map((quarter) => {
+    const all = values.slice(startOf(quarter, values.length), startOf(quarter + 1, values.length));
+    const measured = all.filter((value) => value !== null);
+    return measured.length < FEWEST_VALUES ? null : median(measured);
+  });
+
 export interface Trend {
   readonly what: string;
+  /** Empty for a count. */
+  readonly unit: string;
+  readonly medians: readonly (number | null)[];
+  /** The last quarter relative to the second. The first quarter is skipped, because caches and heaps fill during it. */
   readonly growth: number | null;
   readonly atMost: number;
 }
 
 export function trendsOf(windows: readonly Levels[]): Trend[] {
-  const trend = (what: string, level: keyof Levels, atMost: number, average?: Average): Trend => ({
-    what,
-    growth: growthOf(
-      windows.map((window) => window[level]),
-      average,
-    ),
-    atMost,
-  });
+  const trend = (what: string, unit: string, atMost: number, of: (window: Levels, index: number) => number | null): Trend => {
+    const medians = quarterMedians(windows.map(of));
+    const [, second = null, , last = null] = medians;
+    return { what, unit, medians, growth: second === null || last === null ? null : last / second, atMost };
+  };
   return [
-    trend('memory', 'memoryMb', 1.1, trimmedMidrange),
-    trend('file descriptors', 'descriptors', 1.1),
-    trend('disk per favorite', 'diskPerFavorite', 1.1),
-    trend('p99', 'p99Ms', 1.5),
+    trend('live heap', 'MB', 1.1, ({ live }) => live?.heapMb ?? null),
+    trend('native memory', 'MB', 1.1, ({ live }) => live?.nativeMb ?? null),
+    trend('file descriptors', '', 1.1, ({ descriptors }) => descriptors),
+    trend('disk per favorite', 'bytes', 1.1, ({ diskPerFavorite }) => diskPerFavorite),
+    // After a forced collection, the host compiles the code of its requests again.
+    trend('p99', 'ms', 1.5, ({ p99Ms }, index) => (windows[index - 1]?.live ? null : p99Ms)),
   ];
 }
 
-/** Lists each measurement with its growth, or with a dash if the series is too short. */
+/** Lists each measurement with its growth, or with a dash if it has too few values. */
 export const trendsText = (trends: readonly Trend[]): string =>
   trends.map(({ what, growth }) => `${what} ${growth?.toFixed(2) ?? '-'}`).join(', ');
 

@@ -12,16 +12,15 @@ import { StallMonitor } from '../../test/support/stall-monitor.js';
 import type { Bench } from '../bench.js';
 import { untilNone } from '../cluster-state.js';
 import { fileSizes, FILLED_LIST_LENGTH, fillHosts, formCluster, type LimitedHost, limitedHosts } from '../limited-host.js';
-import { type Finding, median, prose } from '../report.js';
+import { type Finding, prose } from '../report.js';
 import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
 import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { FailureLog, type SentRequest } from './failure-log.js';
-import { type Levels, stillGrowing, trendsOf, trendsText, trimmedMidrange } from './leveling.js';
+import { isCollectedAfter, type Levels, quarterMedians, stillGrowing, trendsOf, trendsText } from './leveling.js';
 
 const STREAMS = 30;
 const LONGEST_WINDOW_SECONDS = 60;
-const FEWEST_WINDOWS = 20;
 const WINDOWS_PER_FAULT = 4;
 const WINDOWS_PER_BACKUP = 3;
 const WINDOWS_OF_RETENTION = 20;
@@ -72,7 +71,7 @@ interface Outcome {
 }
 
 async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[], users: number): Promise<Outcome> {
-  const count = Math.max(FEWEST_WINDOWS, Math.ceil((size.soakMinutes * 60) / LONGEST_WINDOW_SECONDS));
+  const count = Math.max(size.soakWindows, Math.ceil((size.soakMinutes * 60) / LONGEST_WINDOW_SECONDS));
   const seconds = (size.soakMinutes * 60) / count;
   const perSecond = size.soakPerSecond;
   const backup = path.join(directory, 'soak', 'backup');
@@ -87,7 +86,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   );
   // This file is outside the benchmark's directory, so that it outlasts an interrupted run.
   const samples = path.join(tmpdir(), `triptych-soak-${process.pid}.jsonl`);
-  log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}`);
+  log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}; the measured host is process ${hosts[0]!.pid}`);
 
   const random = new SeededRandom(1);
   const anyHost = (): LimitedHost => random.pick(hosts.filter(({ isServing }) => isServing));
@@ -131,7 +130,6 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
         minute: (performance.now() - beganMs) / 60_000,
         fault,
         loadAverage: loadavg()[0]!,
-        memoryMb: usage[0]!.memoryMb,
         descriptors: readdirSync(`/proc/${hosts[0]!.pid}/fd`).length,
         diskPerFavorite: (usage[0]!.diskMb * 1e6) / (users * FILLED_LIST_LENGTH + load.acknowledged - load.removed),
         p50Ms: result.latencies.getValueAtPercentile(50) / 1_000,
@@ -140,6 +138,8 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
         hosts: usage,
         backupMb: megabytesIn(backup),
         backupAgeSeconds: await backupAgeSeconds(hosts[0]!),
+        // No request of the load is in flight between two windows, so none waits for the collection.
+        live: isCollectedAfter(windows.length, count) ? await hosts[0]!.liveMemory() : null,
         events: streams.events,
         acknowledgedAdds: load.acknowledged,
         lostAdds: load.lost.length,
@@ -226,9 +226,10 @@ async function backupAgeSeconds(host: LimitedHost): Promise<number | null> {
 const megabytesIn = (directory: string): number => fileSizes(directory).reduce((sum, bytes) => sum + bytes, 0) / 1e6;
 
 function progressText(windows: readonly Window[]): string {
-  const { minute, fault, loadAverage, memoryMb, descriptors, diskPerFavorite, p99Ms, failures, lostAdds } = windows.at(-1)!;
+  const { minute, fault, loadAverage, hosts, live, descriptors, diskPerFavorite, p99Ms, failures, lostAdds } = windows.at(-1)!;
   const trends = trendsOf(windows);
-  return prose`soak, minute ${minute} (${fault ?? 'no fault'}, load average ${loadAverage}): ${memoryMb} MB, ${descriptors}
+  const needed = live === null ? '' : prose` (live heap ${live.heapMb}, native ${live.nativeMb})`;
+  return prose`soak, minute ${minute} (${fault ?? 'no fault'}, load average ${loadAverage}): ${hosts[0]!.memoryMb} MB${needed}, ${descriptors}
     descriptors, ${diskPerFavorite} bytes per favorite, p99 ${p99Ms} ms, ${failures} failed or cut off by the fault, ${lostAdds} lost; growth
     of ${trendsText(trends)}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
 }
@@ -236,10 +237,10 @@ function progressText(windows: readonly Window[]): string {
 function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures, load }: Outcome): Finding {
   const trends = trendsOf(windows);
   const last = windows.at(-1)!;
-  const quarters = [0, 1, 2, 3].map((index) => windows.slice((index * windows.length) >> 2, ((index + 1) * windows.length) >> 2));
-  const row = (what: string, of: (window: Window) => number, average = median): (string | number)[] => [
+  const cells = (medians: readonly (number | null)[]): (string | number)[] => medians.map((value) => value ?? '-');
+  const row = (what: string, of: (window: Window) => number | null): (string | number)[] => [
     what,
-    ...quarters.map((quarter) => average(quarter.map(of))),
+    ...cells(quarterMedians(windows.map(of))),
   ];
   const summary = prose`Three ${size.soakMemoryMb} MB hosts with a ${tableMb} MB table served ${size.soakPerSecond}
     requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
@@ -252,7 +253,7 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     how: [
       summary,
       `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events.`,
-      'Each value is the median of the windows in a quarter of the run; for memory, the mean of the second lowest and second highest.',
+      'Each value is the median of the windows in a quarter of the run. The live heap and the native memory follow a forced collection.',
       'Memory, descriptors and disk are those of the host that is never killed.',
       ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
     ].join('\n'),
@@ -269,12 +270,11 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
     ],
     table: [
       ['quarter', 1, 2, 3, 4],
-      row('private memory, MB', ({ memoryMb }) => memoryMb, trimmedMidrange),
-      row('file descriptors', ({ descriptors }) => descriptors),
-      row('disk per favorite, bytes', ({ diskPerFavorite }) => diskPerFavorite),
-      row('p99, ms', ({ p99Ms }) => p99Ms),
+      ...trends.map(({ what, unit, medians }) => [unit === '' ? what : `${what}, ${unit}`, ...cells(medians)]),
+      row('external memory of V8, MB', ({ live }) => live?.externalMb ?? null),
+      row('private memory with garbage, MB', ({ hosts }) => hosts[0]!.memoryMb),
       row('backup, MB', ({ backupMb }) => backupMb),
-      row('age of the latest restore point, s', ({ backupAgeSeconds: age }) => age ?? NaN),
+      row('age of the latest restore point, s', ({ backupAgeSeconds: age }) => age),
       row('load average of the machine', ({ loadAverage }) => loadAverage),
     ],
   };
