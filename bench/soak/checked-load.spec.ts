@@ -26,7 +26,17 @@ it('failed requests are not lost adds, and most adds are removed again', () => {
 });
 
 it('a lost add is found, whether it was to be removed, to be kept, or among the last', () => {
-  const films = ['soak-2', 'soak-10', 'soak-998'];
-  const filmOf = (path: string): string => path.split('/').at(-1)!;
-  expect(run((path) => films.includes(filmOf(path))).load.lost.map(filmOf)).toEqual(films);
+  const dropped: string[] = [];
+  let adds = 0;
+  const { load } = run((path) => [2, 10, 998].includes(adds++) && dropped.push(path) > 0);
+  expect(dropped).toHaveLength(3);
+  expect(load.lost).toEqual(dropped);
+});
+
+it('no list gets a film twice, and the first quarter of a full run adds almost all of its films', () => {
+  const load = new CheckedLoad({ users: 32_000, watchedUsers: 30, lagAdds: 4_800 }, new SeededRandom(1));
+  const adds = Array.from({ length: 288_000 }, () => load.next()).flatMap(({ method, path }) => (method === 'PUT' ? path : []));
+  const filmCount = (paths: string[]): number => new Set(paths.map((path) => path.split('/').at(-1))).size;
+  expect(new Set(adds).size).toBe(72_000);
+  expect(filmCount(adds.slice(0, 18_000)) / filmCount(adds)).toBeGreaterThan(0.95);
 });

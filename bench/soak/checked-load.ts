@@ -7,6 +7,11 @@ import type { LoadRequest } from '../../test/support/load/timed-load.js';
 
 /** In each group of this many adds, one is never removed, and another goes to a list that has an event stream. */
 const ONE_IN = 10;
+/**
+ * About this many films are added. With a new film for each add, the cached genres and the item counts would grow toward their bounds
+ * for the whole run, which looks like a leak.
+ */
+const FILMS = 3_000;
 
 export interface CheckedRequest {
   readonly method: LoadRequest['method'];
@@ -31,6 +36,7 @@ export class CheckedLoad {
   readonly #unchecked: string[] = [];
   readonly #found: string[] = [];
   readonly #kept: string[] = [];
+  readonly #addsByUser = new Map<number, number>();
   #requests = 0;
   #adds = 0;
 
@@ -56,7 +62,11 @@ export class CheckedLoad {
   #add(): CheckedRequest {
     const number = this.#adds++;
     const { users, watchedUsers } = this.shape;
-    const path = `${listOf(this.random.below(number % ONE_IN === 1 ? watchedUsers : users))}/soak-${number}`;
+    const user = this.random.below(number % ONE_IN === 1 ? watchedUsers : users);
+    const earlierAdds = this.#addsByUser.get(user) ?? 0;
+    this.#addsByUser.set(user, earlierAdds + 1);
+    // A list never gets a film twice, so one add cannot hide the loss of another.
+    const path = `${listOf(user)}/soak-${(user % FILMS) + earlierAdds}`;
     const settle = (failure: string | null): void => {
       if (failure !== null) return;
       this.acknowledged++;
