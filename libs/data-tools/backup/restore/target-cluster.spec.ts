@@ -1,6 +1,6 @@
 import { describe, expect, test, type TestContext } from 'vitest';
 import { firstValueFrom, tap } from 'rxjs';
-import { BACKUP_ROLE, TriptychError } from '@app/contracts';
+import { BACKUP_ROLE, SYSTEM_TABLE, TriptychError } from '@app/contracts';
 import { processIdentity } from '@app/store';
 import type { RestoredRows } from '@app/store/adapters';
 import { tcpNetwork } from '@app/wire';
@@ -41,6 +41,7 @@ describe.concurrent('a restore into a running cluster', () => {
     await old.remove('heat');
     const users = Array.from({ length: 8 }, (_, index) => ({ table: 'favorites', row: `user-${index}` }));
     await Promise.all(users.map((row) => old.write('alien', add(0), row)));
+    await old.write('not-a-list', add(0), { table: SYSTEM_TABLE, row: 'list-declarations' });
 
     await target().requireEmpty(true);
     expect(await withRows(async (rows) => [await target().fill(rows), await target().fill(rows)])).toEqual([9, 9]);

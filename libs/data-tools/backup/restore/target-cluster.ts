@@ -57,13 +57,13 @@ export class TargetCluster {
 
   /**
    * Merges all rows into all their replicas. It is safe to call this again after a failure.
-   * @returns the number of rows
+   * @returns the number of lists, which excludes the cluster's own records
    * @throws CommandError
    */
   async fill(rows: RestoredRows): Promise<number> {
     const tables = STORED_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
-    for (const table of tables) total += await countRows(rows, table);
+    for (const table of tables) if (table !== SYSTEM_TABLE) total += await countRows(rows, table);
     const features = [...tables, ...(await rows.features())];
     const forRows = features.filter((name) => indexesIn([name]).length === 0);
     let states = await this.#untilReady(forRows, false);
@@ -85,7 +85,7 @@ export class TargetCluster {
           const replicas = ring.replicas(tokenOf(key.table, key.row));
           for (const part of rows.partsOf(key, takesRecords))
             for (const { node } of replicas) await this.#nodes.get(node)!.add(part, epochMark);
-          progress.update({ done: ++done });
+          if (table !== SYSTEM_TABLE) progress.update({ done: ++done });
         }
       }
       await Promise.all([...this.#nodes.values()].map((node) => node.flush(epochMark)));
