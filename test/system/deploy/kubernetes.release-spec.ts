@@ -254,13 +254,12 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
         fetch(`http://${host.name}:3000/v1/users/ann/favorites${film}`, { method, headers, dispatcher });
       // Unlike hosts, these pods read the token secret from a file, and have no shared variables.
       const { stdout: credential } = await host.start(...'triptych invite --application shop --read favorites'.split(' ')).ended;
-      const shop = await network.add(
-        'shop.example',
-        environmentOf({ TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'zone-a', TMPDIR: directory }),
-      );
+      const accessControl = Object.entries(host.environment).filter(([name]) => name.startsWith('TRIPTYCH_AUTH_'));
+      const variables = { TRIPTYCH_CREDENTIAL: credential, TRIPTYCH_ZONE: 'zone-a', TMPDIR: directory };
+      const shop = await network.add('shop.example', environmentOf({ ...variables, ...Object.fromEntries(accessControl) }));
       const replica = shop.start(process.execPath, `${PROGRAMS}/gateway/main.js`);
       const readAtShop = (list: string) =>
-        fetch(`http://shop.example:3000/v1/users/ann/${list}`, { dispatcher }).then(
+        fetch(`http://shop.example:3000/v1/users/ann/${list}`, { headers, dispatcher }).then(
           (response) => response.status,
           () => replica.output(),
         );
