@@ -51,7 +51,7 @@ function rebuild({ stats }: NodeSnapshot): Observation[] {
 }
 
 function hints({ stats }: NodeSnapshot): Observation[] {
-  const reason = 'the peer has been down for longer than its hints can be kept; anti-entropy will repair its rows';
+  const reason = 'the hints exceeded their limit, found no room on this disk, or were damaged; anti-entropy will repair the rows';
   const targets = Object.entries(stats.hints.targets);
   return targets.map(([peer, { dropped }]) => warning(`hints ${peer}`, dropped, 'hints dropped', { peer, reason }));
 }
