@@ -45,6 +45,13 @@ export function judgeCoordinator(error: unknown): ErrorVerdict {
   return TIME_OVER.has(error.code) ? 'late' : judgeByErrorTable(error);
 }
 
+/**
+ * A write's first step is a read, which a read-only node rejects. That must not close the node to the reads that it can serve.
+ */
+export function judgeReader(error: unknown): ErrorVerdict {
+  return error instanceof TriptychError && error.code === 'STORE_READ_ONLY' ? 'mistake' : judgeCoordinator(error);
+}
+
 /** @param slow whether the call took at least the policy's `slow.callMs` */
 export function evidenceOf(outcome: CallOutcome, slow: boolean): Evidence {
   if (outcome === 'success') return slow ? 'bad' : 'good';

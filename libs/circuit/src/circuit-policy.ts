@@ -5,7 +5,7 @@
  * (`CircuitBreakerConfig`: both windows, slow-call rate, number of half-open permits).
  */
 import { assert } from '@app/contracts';
-import { judgeCoordinator, type ErrorVerdict } from './call-outcome.js';
+import { judgeCoordinator, judgeReader, type ErrorVerdict } from './call-outcome.js';
 
 export interface CircuitPolicy {
   /**
@@ -71,14 +71,14 @@ export const storeRead: CircuitPolicy = Object.freeze({
   failureRateThreshold: 0.5,
   openMs: 1_000,
   probeCount: 3,
-  judge: judgeCoordinator,
+  judge: judgeReader,
 });
 
 /**
  * For writes to one store node. The settings match `storeRead`, but writes have their own circuit, because a node with a failing
  * disk may still serve reads. Slow calls are ignored, because another replica may be the cause.
  */
-export const storeWrite: CircuitPolicy = Object.freeze({ ...storeRead });
+export const storeWrite: CircuitPolicy = Object.freeze({ ...storeRead, judge: judgeCoordinator });
 
 /**
  * For a lookup, or a batch of lookups, within a page's 300 ms deadline. A call that uses most of that time is as bad as a

@@ -1,12 +1,14 @@
-/** Tests SESSION reads through a zone whose store node has a full disk, using the production node code in virtual time. */
+/** Tests requests to store nodes with full disks, using the production node code in virtual time. */
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type ListReply, TriptychError } from '@app/contracts';
 import { favorites } from '@app/store/testing';
+import { decodeDelta } from '../src/core/row/delta.js';
 import { ZoneA } from './testing/zone-a.js';
 
 /** The guaranteed response time of 250 ms, minus the network time between the device and the gateway. */
 const WITHIN_MS = 230;
+const ADD = { kind: 'add', value: Buffer.of() } as const;
 
 /** A device in zone a has seen x. Then the disk of a1 fills up. The first write that a1 misses belongs to another user. */
 class Zone extends ZoneA {
@@ -93,6 +95,42 @@ describe('[W9] a SESSION read through a node whose disk is full', () => {
   );
 });
 
+describe('[W9] a client of nodes whose disks are all full', () => {
+  /** Each copy of Bob's list has a film that the others lack. */
+  function fullZone() {
+    const zone = new ZoneA();
+    const { cluster } = zone;
+    cluster.add('ann', 'x', { level: 'ALL' });
+    for (const via of cluster.nodes) {
+      const { delta } = cluster.run(
+        cluster.node(via).prepare({ ...favorites('bob'), item: via, operation: ADD }, zone.contextOf()),
+      );
+      cluster.node(via).rows.applyAll(favorites('bob'), [decodeDelta(delta!)], () => {});
+    }
+    cluster.advance(20);
+    for (const name of cluster.nodes) cluster.fillDisk(name);
+    expect(() => cluster.add('eve', 'x')).toThrow();
+    expect(cluster.nodes.map((name) => cluster.engine(name).isFull)).toEqual([true, true, true]);
+    return zone;
+  }
+  const bob = { ...favorites('bob'), level: 'QUORUM' } as const;
+
+  it.each<[string, (zone: ZoneA) => Observable<unknown>]>([
+    ['writes', (zone) => zone.store.write({ ...bob, item: 'y', operation: ADD }, zone.contextOf())],
+    ['reads that need a repair', (zone) => zone.store.list({ ...bob, limit: 10 }, zone.contextOf())],
+  ])('reads other lists however many %s fail', (_, call) => {
+    const zone = fullZone();
+    const { cluster, store } = zone;
+    let replies = 0;
+    for (let round = 0; round < 10; round++) {
+      for (let i = 0; i < 10; i++) call(zone).subscribe({ next: () => replies++, error() {} });
+      cluster.advance(100);
+      expect(cluster.run(store.list({ ...favorites('ann'), level: 'QUORUM', limit: 10 }, zone.contextOf())).total).toBe(1);
+    }
+    expect(replies).toBe(0);
+  });
+});
+
 describe('[W15] a client of nodes at their disk reserve', () => {
   function zoneWith(spent: readonly string[]) {
     const zone = new ZoneA();
@@ -103,8 +141,7 @@ describe('[W15] a client of nodes at their disk reserve', () => {
     for (const name of spent) cluster.node(name).room.setLevel('spent');
     cluster.advance(50);
     return {
-      add: () =>
-        cluster.run(store.write({ ...row, item: 'y', operation: { kind: 'add', value: Buffer.of() } }, zone.contextOf())),
+      add: () => cluster.run(store.write({ ...row, item: 'y', operation: ADD }, zone.contextOf())),
       clear: () => cluster.run(store.clear(row, zone.contextOf())).removed,
       count: (level: 'QUORUM' | 'SESSION') => cluster.run(store.list({ ...row, level, seen, limit: 10 }, zone.contextOf())).total,
     };

@@ -138,13 +138,21 @@ export class Reads {
       isLinearizable: level === 'LINEARIZABLE',
     };
     const read = new QuorumRead<T>(this.ports, key, asked, demand, context, readValue, (settled) => {
-      if ('error' in settled) return call.fail(settled.error);
+      if ('error' in settled) return call.fail(this.#errorForClient(settled.error));
       call.attempt(() => use(settled.answer));
     });
     if (level === 'SESSION' && this.ports.admission.missesWrites && demand.votes === 1)
       return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
+  }
+
+  /** A repair that cannot be stored says nothing about other rows, but STORE_FAILED would count against the client's circuit. */
+  #errorForClient(error: TriptychError): TriptychError {
+    const { self, admission } = this.ports;
+    if (error.code !== 'STORE_FAILED' || !admission.isReadOnly) return error;
+    const message = `the disk of ${self} is full or has failed, so the row cannot be repaired`;
+    return new TriptychError('STORE_READ_ONLY', message, { node: self }, { cause: error });
   }
 
   /** A quorum has what was on a quorum, unless a restore or lost disks have removed it. Anything else must be recognized. */
