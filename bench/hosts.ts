@@ -20,6 +20,7 @@ export interface Hosts extends Server {
   readonly directories: readonly string[];
   /** Returns the state of a host's first store node. */
   state(index: number): Promise<StoreState>;
+  changeSettings(set: Readonly<Record<string, string>>): Promise<void>;
   /** Adds a host to each zone, and resolves once the rows have moved. `urls` and `directories` grow in place. */
   grow(): Promise<void>;
   /** Stops a host, calls `meanwhile`, and starts the host again. Resolves once it is ready. */
@@ -66,6 +67,7 @@ export async function startHosts(
       if (step > 0) await untilMembers();
     },
     state: (index) => launcher.storeState(plans[index]!),
+    changeSettings: (set) => launcher.changeSettings(plans[0]!, set),
     async restart(index, meanwhile) {
       await ended(children[index]!, () => children[index]!.kill());
       await meanwhile?.();

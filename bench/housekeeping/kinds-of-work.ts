@@ -74,6 +74,15 @@ async function calm({ bench: { size }, hosts, load }: Scene): Promise<void> {
   );
 }
 
+/** Each change wakes every process, which then reads the settings at a quorum. The two timeouts differ too little to affect a request. */
+async function settingsChanges({ bench: { size }, hosts, load }: Scene): Promise<void> {
+  const change = async (): Promise<void> => {
+    for (let second = 1; second <= size.housekeepingSeconds; second++)
+      await Promise.all([hosts.changeSettings({ 'request-timeout': `${2_000 + (second % 2)}ms` }), delay(1_000)]);
+  };
+  await load.measure('A setting changes every second', change());
+}
+
 /** The last purge seems to be a day old, so a limit of two days starts a purge on every host, which takes a checkpoint and then rewrites the table. */
 async function checkpointAndPurge({ hosts, load }: Scene): Promise<void> {
   const countsOf = async (): Promise<number[]> => (await statesOf(hosts)).map(({ store }) => store.engine.checkpoints);
@@ -189,6 +198,7 @@ export const KINDS_OF_WORK: readonly ((scene: Scene) => Promise<void>)[] = [
   summaryScan,
   fullBackup('First backup after a start', 'first-backup'),
   calm,
+  settingsChanges,
   checkpointAndPurge,
   fullBackup('Backup', 'backup'),
   importLists,

@@ -8,6 +8,7 @@ import { endWithParent, inOwnSession } from '../child-processes.js';
 
 export const LOOPBACK = '127.0.0.1';
 const STORE_ADMIN_PORT_OFFSET = 2;
+const GATEWAY_ADMIN_PORT_OFFSET = 3;
 const PROBE_TIMEOUT_MS = 10_000;
 
 export interface HostPlan {
@@ -66,12 +67,21 @@ export class Launcher {
   }
 
   /** Returns `/admin/state` of a host's first store node. */
-  async storeState<State>({ data, zone, port }: HostPlan, signal: AbortSignal | null = null): Promise<State> {
+  storeState<State>(plan: HostPlan, signal: AbortSignal | null = null): Promise<State> {
+    return this.#admin(plan, STORE_ADMIN_PORT_OFFSET, 'state', { signal });
+  }
+
+  /** Does what `triptych settings` does, without the CPU time of starting a command. */
+  async changeSettings(plan: HostPlan, set: Readonly<Record<string, string>>): Promise<void> {
+    await this.#admin(plan, GATEWAY_ADMIN_PORT_OFFSET, 'settings', { method: 'POST', body: JSON.stringify({ set, by: 'test' }) });
+  }
+
+  async #admin<Reply>({ data, zone, port }: HostPlan, portOffset: number, route: string, init: RequestInit): Promise<Reply> {
     const token = readFileSync(path.resolve(this.options.cwd ?? '.', data, 'admin.token'), 'utf8').trim();
-    const headers = { authorization: `Bearer ${token}` };
-    const response = await fetch(`${urlOf(port + STORE_ADMIN_PORT_OFFSET)}/admin/state`, { headers, signal });
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const response = await fetch(`${urlOf(port + portOffset)}/admin/${route}`, { ...init, headers });
     if (!response.ok) throw new Error(`host ${zone} responded with status ${response.status}`);
-    return (await response.json()) as State;
+    return (await response.json()) as Reply;
   }
 }
 
