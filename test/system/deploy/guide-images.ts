@@ -71,6 +71,8 @@ export async function buildFormerImage(directory: string): Promise<void> {
       path.join(packageIn(installed), 'deploy/Containerfile'),
       path.dirname(await packedTarball(FORMER_RELEASE)),
     ];
+    // 0.4.0 uses this image only to install the package, which then downloads its own Node.
+    await builder.buildah('tag', 'docker.io/library/node:26-bookworm-slim', 'docker.io/library/node:24-bookworm-slim');
     await builder.buildah('build', '--pull-never', '--secret', secret, '-t', FORMER_IMAGE, '-f', file, context);
     await save(builder, { FORMER_IMAGE }, directory);
   } finally {
