@@ -1,4 +1,4 @@
-/** The tests of promises.ts with Cassandra. They show what it loses, and start a node six times. */
+/** The tests of promises.ts with Cassandra. Its commit log is durable, as the manual requires. They start a node six times. */
 import { connectCassandraStore } from '@app/cassandra-store';
 import { whenReady } from '@app/store-client';
 import { describe } from 'vitest';

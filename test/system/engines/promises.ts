@@ -65,7 +65,7 @@ export function testPromises(open: () => Promise<Engine>, isCassandra: boolean):
     expect((await patiently(() => films(engine.store, 'ann', 'ALL'))).includes('removed')).toBe(isCassandra);
   });
 
-  it(`${isCassandra ? 'the last adds that were acknowledged are lost' : 'every acknowledged add is kept'} when all nodes are killed at once`, async () => {
+  it('every acknowledged add is kept when all nodes are killed at once', async () => {
     const acknowledged: string[] = [];
     const kills: Promise<void>[] = [];
     const names = Array.from({ length: 2_000 }, (_, at) => `film-${at}`);
@@ -83,9 +83,7 @@ export function testPromises(open: () => Promise<Engine>, isCassandra: boolean):
     await concurrently(acknowledged, 8, async (film) => {
       if ((await patiently(() => films(engine.store, `user-${film}`))).length === 0) lost.push(film);
     });
-    console.log(
-      `${isCassandra ? 'Cassandra' : 'the own engine'}: ${lost.length} of ${acknowledged.length} acknowledged adds lost`,
-    );
-    expect(lost.length > 0).toBe(isCassandra);
+    expect(acknowledged.length).toBeGreaterThanOrEqual(400);
+    expect(lost).toEqual([]);
   });
 }
