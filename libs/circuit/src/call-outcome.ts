@@ -46,7 +46,8 @@ export function judgeCoordinator(error: unknown): ErrorVerdict {
 }
 
 /**
- * A write's first step is a read, which a read-only node rejects. That must not close the node to the reads that it can serve.
+ * A write's first step uses the read circuit, and a read-only node rejects it. That must not block the reads that the node can serve,
+ * so each write pays one round trip to find out.
  */
 export function judgeReader(error: unknown): ErrorVerdict {
   return error instanceof TriptychError && error.code === 'STORE_READ_ONLY' ? 'mistake' : judgeCoordinator(error);

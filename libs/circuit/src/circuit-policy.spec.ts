@@ -61,6 +61,10 @@ describe.each([storeRead, storeWrite])('the circuit of a store node', (policy) =
     expect(stateAfter(tookMs, code)).toBe('closed');
   });
 
+  it('opens for a read-only node only if it guards writes', () => {
+    expect(stateAfter(1, 'STORE_READ_ONLY')).toBe(policy === storeWrite ? 'open' : 'closed');
+  });
+
   it('opens when the node fails or hangs, whichever timer finds out', () => {
     expect([stateAfter(1_499, 'WIRE_DEADLINE'), stateAfter(1_500, 'WIRE_DEADLINE'), stateAfter(1, 'STORE_FAILED')]).toEqual([
       'open',

@@ -135,7 +135,7 @@ export const ERRORS = {
   STORE_NOT_SYNCED: { applied: 'no', breaker: 'counts', about: 'node' },
   /**
    * The disk is full, failing or far behind. The node rejects writes, reads that need repair, and `session` reads of lists that
-   * have changed on other replicas. Only the node's write circuit counts it. Action: Try another replica.
+   * have changed on other replicas. A node's read circuit ignores it. Action: Try another replica.
    */
   STORE_READ_ONLY: { applied: 'no', breaker: 'counts', about: 'node' },
   /** The node's disk is full or has failed. Action: Retry with `Retry-Token`. */
