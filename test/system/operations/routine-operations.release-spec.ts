@@ -264,7 +264,8 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     const token = (): string | undefined => /triptych join (\S+)/.exec(replace.output())?.[1];
     await expect.poll(token, POLL).toBeDefined();
     await join('e', 'a', token()!);
-    expect(await replace.ended).toMatchObject({ code: 0 });
+    const { code, output } = await replace.ended;
+    expect(code, output).toBe(0);
     await untilHealthy();
     await balance('e', 'ready');
     await balance('a', 'maint');
