@@ -110,6 +110,27 @@ it('replaces the dead first host with an invited one, and revokes both of its pr
   expect(await run('members', 'remove', 'a1').end()).toMatchObject({ code: 0 });
 });
 
+it('replaces the host through which it is connected, even if the others learn of the revocation before that host tells them', async () => {
+  const { run, join, start, hosts, processesOn, askedForKeys } = await deployment();
+  const { agent } = hosts.get('a1')!;
+  const write = agent.write.bind(agent);
+  let revokedItself = false;
+  agent.write = async (changes) => {
+    if (changes['process/a1'] === null) {
+      revokedItself = true;
+      await hosts.get('b1')!.agent.write(changes);
+    }
+    return write(changes);
+  };
+  const replace = run('members', 'replace', 'a1');
+  await join(await replace.token(), 'a2');
+  await start('a2');
+  expect(await replace.end()).toMatchObject({ code: 0, last: 'a2 has replaced a1' });
+  expect(revokedItself).toBe(true);
+  expect(processesOn('c1').map(({ name }) => name)).not.toContain('a1');
+  expect(askedForKeys).toEqual(new Set(['a2', 'b1', 'c1']));
+});
+
 it.each([{ storage: { state: 'failed' } }, { problems: [{ kind: 'disk-reserve' }] }])(
   'an invited node waits until the other zones are ready, but not for %j',
   async (fullDisk) => {

@@ -108,9 +108,15 @@ class HostNodes implements NodeLifecycle {
    */
   async #revoke(names: readonly string[]): Promise<void> {
     const { cluster, output } = this;
-    const { tls, managesCertificates, isWaitingForZones } = await describe(cluster);
+    const { node, processes, tls, managesCertificates, isWaitingForZones } = await describe(cluster);
+    const connectedHost = processes.find(({ name }) => name === node)?.workerOf ?? node;
     await drainGateways({ cluster, output }, names);
-    for (const name of names) await deleteProcess(cluster, name);
+    for (const name of names)
+      await deleteProcess(cluster, name).catch((error: unknown) => {
+        if (name !== connectedHost) throw error;
+        // A node may be unable to confirm its own revocation, because peers that already know reject it. Another node gets this call.
+        return deleteProcess(cluster, name);
+      });
     output.print(`revoked ${names.join(' and ')}`);
     if (tls !== 'off' && !managesCertificates)
       output.warn('Certificates from your own CA remain valid until you list them in revoked.txt (docs/operate/tls.md).');
