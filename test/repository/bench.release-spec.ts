@@ -47,7 +47,7 @@ describe.skipIf(missing !== null)('the bench', () => {
     const { summaryTable, table } = report.findings[0]!;
     const [heads, ...rows] = summaryTable!;
     expect(heads).toEqual(['', 'CPU, µs', 'Relative to Nest + PostgreSQL']);
-    expect(rows).toHaveLength(6);
+    expect(rows).toHaveLength(7);
     for (const [what, us, ratio] of rows as [string, number, string][]) {
       expect(us, what).toBeGreaterThan(0);
       expect(ratio, what).toMatch(/^[\d.]+ ± [\d.]+$/);
