@@ -2,8 +2,8 @@
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type ListReply, TriptychError } from '@app/contracts';
+import { decodeDelta } from '@app/store';
 import { favorites } from '@app/store/testing';
-import { decodeDelta } from '../src/core/row/delta.js';
 import { ZoneA } from './testing/zone-a.js';
 
 /** The guaranteed response time of 250 ms, minus the network time between the device and the gateway. */
