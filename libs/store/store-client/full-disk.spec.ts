@@ -109,7 +109,7 @@ describe('[W9] a client of nodes whose disks are all full', () => {
     }
     cluster.advance(20);
     for (const name of cluster.nodes) cluster.fillDisk(name);
-    expect(() => cluster.add('eve', 'x')).toThrow();
+    expect(() => cluster.add('eve', 'x')).toThrow(TriptychError);
     expect(cluster.nodes.map((name) => cluster.engine(name).isFull)).toEqual([true, true, true]);
     return zone;
   }
